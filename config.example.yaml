@@ -119,6 +119,9 @@ defaults:
   # logs in, sends PING and closes the connection. Turn this off where new connections are limited or cost money. See
   # docs/how-it-decides.md.
   connection_probes: true
+  # Send PING to each primary between the polls, up to about four times a second, to measure stalls. The PINGs use the
+  # connection of the polls. They are always off on ElastiCache Serverless, which charges for each request.
+  stall_pings: true
   # Look up the name of the pod or host of each node in DNS, to show it next to the address. A node that announces a host name
   # needs no lookup.
   name_lookups: true
@@ -160,8 +163,8 @@ defaults:
     full_resyncs: 3
     # resync_loop: period in which the full syncs of a shard are counted.
     full_resyncs_window_seconds: 15m
-    # node_slow, node_stalled: a node is slow if its first reply in a poll takes longer than this, and a shorter pause of a
-    # node is not a stall.
+    # node_slow, node_stalled: a node is slow if its first reply in a poll takes longer than this, and a single stall is
+    # reported if it is longer. Above the default, shorter stalls do not count as repeated stalls either.
     node_response_seconds: 1s
     # node_slow: a slower reply is marked as critical in the finding, which is possible only if you raise poll.timeout above
     # this value. With the default timeout of 2s, a node that needs longer than 2s counts as not replying. The mark does not
@@ -171,6 +174,8 @@ defaults:
     slow_reply_seconds: 50ms
     # node_slow: fires when this share of a node's last 40 replies is slow.
     slow_replies_ratio: 0.1
+    # node_slow: fires when at least five stalls have blocked a primary for this share of five minutes.
+    stalled_ratio: 0.01
     # node_saturated, shard_overloaded: a node is saturated when its main thread is busy for this share of the time.
     busy_ratio: 0.9
     # node_stalled: how long the check goes on reporting a stall (seconds in which a node served no client).

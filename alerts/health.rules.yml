@@ -611,12 +611,13 @@ groups:
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
-      # to reply to the exporter. The alert has three possible reasons:
+      # to reply to the exporter. The alert has four possible reasons:
+      # - A primary stalls again and again. rediscluster_node_stalls_total counts the stalls, and node_stalled has their fixes.
       # - Many replies are much slower than usual for this node.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.
       # Default limits: node_response_seconds 1s, node_response_critical_seconds 5s, slow_reply_seconds 50ms,
-      # slow_replies_ratio 0.1.
+      # slow_replies_ratio 0.1, stalled_ratio 0.01.
       # Hold: 1m, unless checks.node_slow.hold is set.
       # Metrics: rediscluster_node_response_seconds.
       - alert: RedisClusterNodeSlow
@@ -1467,8 +1468,8 @@ groups:
         annotations: { summary: "Client errors: some client keeps sending requests or logins that fail.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_stalled"} is 1. A node had a stall: it served no client for longer than
-      # limits.node_response_seconds (default 1 s). A stall is reported for limits.stall_recent_seconds (default 15 minutes). If a
-      # command caused the stall, the alert names the command.
+      # limits.node_response_seconds (default 1 s). A stall is reported for limits.stall_recent_seconds (default 15 minutes). The
+      # alert names the cause. node_slow reports repeated stalls, also shorter ones.
       # Default limits: node_response_seconds 1s, stall_recent_seconds 15m.
       # Hold: 0s, unless checks.node_stalled.hold is set.
       # Metrics: rediscluster_node_response_seconds.

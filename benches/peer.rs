@@ -2,7 +2,7 @@
 //! whole cluster costs the exporters and the servers.
 //!
 //! A pass covers every node once. redis_exporter: `/scrape?target=` for each node, one after the other on one connection;
-//! afterwards all nodes at once, to measure its memory. This exporter: one poll, which it makes every second anyway, and
+//! afterwards all nodes at once, to measure its memory. This exporter: one poll, the PINGs until the next one, and
 //! one scrape of `/metrics`. The programs are measured in alternating rounds and restarted for each; the results are
 //! medians. The load of an idle cluster in the same time is subtracted from that of the servers.
 //!
@@ -49,7 +49,7 @@ use peer::{hang, load, tables};
 use redis_cluster_exporter::run::open_files_limit::raise_limit;
 
 /// Number of primaries, which is also that of replicas, and passes in a round.
-const SIZES: [(usize, u32); 3] = [(3, 20), (15, 12), (50, 8)];
+const SIZES: [(usize, u32); 3] = [(3, 12), (15, 12), (50, 6)];
 const ROUNDS: usize = 3;
 
 /// Results for one cluster size: the rounds of each program.

@@ -9,11 +9,11 @@ use crate::measure::daemon::{Client, Daemon, Form, Page, quantile, sample, serie
 use crate::measure::exporter::{self, Pace};
 use crate::measure::servers::{Servers, Spent};
 
-/// Settings of this exporter: it polls as often as it is scraped, and every sixth poll is a slow one, as by default.
+/// The default settings of this exporter, so that a pass has all PINGs between two polls. It is scraped as often as it polls.
 const PACE: Pace = Pace {
-    interval: Duration::from_secs(1),
-    timeout: Duration::from_millis(750),
-    slow_interval: Duration::from_secs(6),
+    interval: Duration::from_secs(5),
+    timeout: Duration::from_secs(2),
+    slow_interval: Duration::from_secs(30),
 };
 /// How often all nodes are scraped at once.
 const BURSTS: usize = 3;

@@ -183,7 +183,7 @@ pub struct Snapshots {
     pub wall_clock: WallClock,
     /// The result of [`Self::join`], if the caller has it already: a live poll needs it to find new nodes.
     pub joined: Option<ClusterView>,
-    /// The times in which the exporter did not run while it waited for replies.
+    /// The times in which the exporter did not run, or had no network, while it waited for replies.
     #[doc(hidden)]
     pub own_pauses: Vec<OwnPause>,
 }

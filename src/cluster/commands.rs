@@ -292,7 +292,8 @@ pub static COMMANDS: [Command; 22] = [
         frequency: Frequency::OnDemand,
         // The recommended ACL rules do not contain `+slowlog|get`, because the reply has keys and values.
         acl_rule: "",
-        if_denied: "findings about busy, slow or blocked nodes do not name the clients",
+        if_denied: "findings about busy, slow or blocked nodes do not name the clients, and \
+                    rediscluster_node_slowlog_last_duration_seconds is missing",
         ..DEFAULTS
     },
 ];

@@ -41,6 +41,7 @@ use crate::model::migration::MigrationLogEntry;
 use crate::model::node_snapshot::command_counts::CommandCounts;
 use crate::model::node_snapshot::error_counts::ErrorCounts;
 use crate::model::node_snapshot::new_connections::ConnectionProbe;
+use crate::model::node_snapshot::pings::Pings;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
@@ -125,6 +126,7 @@ pub fn parse_replies_with_cause(
         exporter_failed_logins: 0,
         exporter_denials: 0,
         connection_probe: ConnectionProbe::NotRecorded,
+        pings: Pings::default(),
         is_excerpt: false,
         is_table_outdated: false,
         shared_pongs: None,

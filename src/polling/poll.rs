@@ -19,6 +19,7 @@ mod new_addresses;
 mod nodes;
 mod other_clusters;
 mod own_pauses;
+mod pings;
 mod probe_runner;
 mod problem_log;
 mod redirected_clients;
@@ -63,6 +64,7 @@ use nodes::{Kept, Nodes};
 use other_clusters::LastCompleteList;
 pub use other_clusters::OtherClusters;
 use own_pauses::record_own_pauses;
+use pings::Pinger;
 use problem_log::ProblemLog;
 use redirected_clients::ClientListReader;
 use seeds::Seeds;
@@ -206,12 +208,20 @@ impl Poller {
         let mut ticks = interval_at(second_poll.into(), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut shutdown = std::pin::pin!(shutdown);
+        let cluster = &self.nodes.connector.cluster;
+        let pinger = (!cluster.service.skips_pings).then(|| Pinger::start(!cluster.address_map.is_empty()));
         loop {
             let started = Instant::now();
-            let snapshots = tokio::select! {
+            let mut snapshots = tokio::select! {
                 () = &mut shutdown => break,
                 snapshots = self.query_within_limit() => snapshots,
             };
+            if let (Some(pinger), Some(view)) = (&pinger, &snapshots.joined) {
+                if pinger.was_link_broken(snapshots.polled_at) {
+                    snapshots.own_pauses.push(snapshots.polled_at..now());
+                }
+                pinger.set_nodes(self.nodes.list_pinged(view));
+            }
             // Never interrupted: the history is on another thread meanwhile.
             publish(self.analyze(snapshots).await, &self.history);
             self.context.counters.polls.inc();
@@ -356,6 +366,7 @@ impl Poller {
         self.key_counter.schedule_retries(&mut self.schedule);
         let mut polled = self.nodes.parse_with_tables(arrived, &mut self.schedule, &mut self.history).await;
         self.prober.add_to_snapshots(&mut polled);
+        self.nodes.add_pings(&mut polled);
         poll.nodes.extend(polled.snapshots);
         polled.replies.into_iter().map(|node| node.replies).collect()
     }

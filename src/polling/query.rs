@@ -27,6 +27,8 @@ mod protocol_detection;
 mod refused_users;
 mod reply_reader;
 mod request;
+mod shared_connection;
+mod socket_table;
 mod tls;
 mod tls_fallback;
 
@@ -37,6 +39,8 @@ pub(crate) use open_files::find_hidden_lack_of_files;
 pub use open_files::is_out_of_files;
 pub(crate) use probe::{Probe, ProbeResult};
 pub use reply_reader::ByteStream;
+pub(crate) use shared_connection::{LOOK_INTERVAL, SharedConnection};
+pub(crate) use socket_table::{SocketState, SocketTable};
 pub use tls::TlsClient;
 
 #[doc(hidden)]

@@ -10,6 +10,7 @@ mod reply_times;
 mod saturation;
 mod shard_series;
 mod slot_rates;
+mod stall_causes;
 mod stalls;
 mod time_use;
 mod tracker;
@@ -18,4 +19,5 @@ pub use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUs
 pub(super) use shard_series::SeriesTracker;
 pub use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};
+pub use stalls::{STALL_WINDOW, find_shortest_stall};
 pub(super) use tracker::LoadTracker;

@@ -75,7 +75,7 @@ pub struct Limits {
     /// `resync_loop`: length of the window, also for connections that are closed because of their output buffer.
     #[serde(deserialize_with = "units::seconds")]
     pub full_resyncs_window_seconds: f64,
-    /// `node_slow`, `node_stalled`: time to the first reply on an open connection, and the shortest stall.
+    /// `node_slow`, `node_stalled`: time to the first reply on an open connection, and the shortest single stall that is reported.
     #[serde(deserialize_with = "units::seconds")]
     pub node_response_seconds: f64,
     /// `node_slow`: response time from which the evidence marks it as critical.
@@ -87,6 +87,10 @@ pub struct Limits {
     /// `node_slow`: share of the last 40 replies that must be slow.
     #[serde(deserialize_with = "units::number")]
     pub slow_replies_ratio: f64,
+    /// `node_slow`: share of five minutes for which repeated stalls may block a primary.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::number")]
+    pub stalled_ratio: f64,
     /// `node_saturated`, `shard_overloaded`: share of the time in which the main thread is busy.
     #[serde(deserialize_with = "units::number")]
     pub busy_ratio: f64,
@@ -285,6 +289,7 @@ impl Default for Limits {
             node_response_critical_seconds: 5.0,
             slow_reply_seconds: 0.05,
             slow_replies_ratio: 0.1,
+            stalled_ratio: 0.01,
             busy_ratio: 0.9,
             stall_recent_seconds: 900.0,
             fragmentation_ratio: 1.5,

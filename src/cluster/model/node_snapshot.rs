@@ -4,6 +4,8 @@ mod alternative_sources;
 pub mod command_counts;
 pub mod error_counts;
 pub mod new_connections;
+#[doc(hidden)]
+pub mod pings;
 pub(crate) mod setting_index;
 mod values;
 
@@ -22,6 +24,7 @@ use super::time::{MonotonicTime, WallTime};
 use command_counts::CommandCounts;
 use error_counts::ErrorCounts;
 use new_connections::ConnectionProbe;
+use pings::Pings;
 use setting_index::SettingIndex;
 
 /// All parsed replies of one node in one poll.
@@ -117,6 +120,9 @@ pub struct NodeSnapshot {
     /// The result of the newest probe with a new connection.
     #[doc(hidden)]
     pub connection_probe: ConnectionProbe,
+    /// The PINGs between the polls.
+    #[doc(hidden)]
+    pub pings: Pings,
     /// Whether the replies were pasted, so that sections of INFO may be missing.
     #[doc(hidden)]
     pub is_excerpt: bool,

@@ -99,6 +99,9 @@ pub struct ServiceSettings {
     /// Key `connection_probes` is `false`: some services limit new connections, or charge for them.
     #[doc(hidden)]
     pub skips_probes: bool,
+    /// Key `stall_pings` is `false`.
+    #[doc(hidden)]
+    pub skips_pings: bool,
     /// Key `name_lookups` is `false`.
     #[doc(hidden)]
     pub skips_name_lookups: bool,
@@ -182,6 +185,12 @@ impl ServiceFacts {
     #[doc(hidden)]
     pub fn is_managed(&self) -> bool {
         self.refuses("SHUTDOWN")
+    }
+
+    /// Whether each request costs money.
+    #[doc(hidden)]
+    pub fn charges_for_requests(&self) -> bool {
+        self.service.name == table::ELASTICACHE_SERVERLESS.name
     }
 
     /// Whether the servers refuse a command to everybody. `command` begins with the words of the command, in any case, and

@@ -9,6 +9,7 @@ pub(super) mod load_imbalanced;
 pub(super) mod node_saturated;
 pub(super) mod node_slow;
 pub(super) mod node_stalled;
+mod repeated_stalls;
 pub(super) mod shard_overloaded;
 mod slow_reply_sentence;
 

@@ -41,6 +41,25 @@ pub(super) static METRICS: &[Metric] = &[
             }
         }),
     ),
+    Metric::counter(
+        "node_stalls_total",
+        "Stalls of 250 ms or more, in which the node served no client. On a primary, PINGs between the polls measure them. \
+         They can miss a stall below half a second",
+        KnownNode(|result, index| Some(SampleValue::Uint(result.history.loads.get(index)?.stall_totals?.0))),
+    ),
+    Metric::counter(
+        "node_stalled_seconds_total",
+        "Time of the stalls of 250 ms or more. Where the server does not measure a stall, its time before the first PING is missing",
+        KnownNode(|result, index| Some(result.history.loads.get(index)?.stall_totals?.1.into())),
+    ),
+    Metric::gauge(
+        "node_slowlog_last_duration_seconds",
+        "Duration of the newest command in the slow log, which is read after a stall, when its length changes, and every 5 minutes; \
+         absent if it is empty, and without the optional permission +slowlog|get (SLOWLOG GET)",
+        KnownNode(|result, index| {
+            Some(result.history.loads.get(index)?.slow_log.as_ref()?.as_ref().ok()?.first()?.seconds.into())
+        }),
+    ),
 ];
 
 fn find_time_use<'a>(result: &'a PollResult, member: &Member) -> Option<&'a TimeUse> {

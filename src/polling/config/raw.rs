@@ -91,6 +91,8 @@ pub(super) struct RawCluster {
     #[serde(deserialize_with = "units::switch")]
     pub(super) connection_probes: Option<bool>,
     #[serde(deserialize_with = "units::switch")]
+    pub(super) stall_pings: Option<bool>,
+    #[serde(deserialize_with = "units::switch")]
     pub(super) name_lookups: Option<bool>,
 }
 

@@ -19,7 +19,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::parse::{ParseCache, add_growing_replies};
 use crate::poll_result;
-use crate::query::{Connector, NodeClient};
+use crate::query::{Connector, NodeClient, SharedConnection};
 use crate::schedule::{Schedule, TableChanges};
 
 /// Nodes that are queried for large replies at the same time.
@@ -108,6 +108,23 @@ impl Nodes {
         self.clients.retain(|target, _| targets.contains(target));
     }
 
+    /// The connections to the nodes that get PINGs between the polls.
+    pub(super) fn list_pinged(&self, view: &ClusterView) -> Vec<SharedConnection> {
+        let owners = view.owners().filter(|_| !view.facts.charges_for_requests());
+        owners
+            .filter_map(|owner| Some(self.clients.get(&owner.snapshot.as_ref()?.target)?.idle.clone()))
+            .collect()
+    }
+
+    /// Adds to each snapshot the PINGs before its query.
+    pub(super) fn add_pings(&mut self, polled: &mut PolledNodes) {
+        for snapshot in polled.snapshots.iter_mut().map(Arc::make_mut) {
+            if let Some(client) = self.clients.get_mut(&snapshot.target) {
+                snapshot.pings = std::mem::take(&mut client.pings);
+            }
+        }
+    }
+
     /// Queries these nodes: connected ones within the concurrency limit, the others all at the same time, because they may take
     /// the whole timeout and must not delay the rest. `complete` adds to the replies of each node, and to those of the `unresolved` seeds.
     ///
@@ -126,7 +143,7 @@ impl Nodes {
         }
         let (mut connected, unlimited) = (Vec::new(), FuturesUnordered::new());
         for (target, client) in self.clients.iter_mut().filter(|(target, _)| targets.contains(*target)) {
-            if schedule.needs_command_stats(target) {
+            if schedule.needs_command_stats(target) || client.idle.lock().has_waited() {
                 client.make_due(CommandId::CommandStats);
             }
             let is_limited = client.is_connected() && targets.len() > self.settings.concurrency;

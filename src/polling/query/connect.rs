@@ -20,6 +20,7 @@ use super::password_command::PasswordCommand;
 use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
 use super::reply_reader::ByteStream;
 use super::request::Request;
+use super::socket_table::{SocketId, identify_socket};
 use super::tls::{HandshakeError, TlsClient};
 use super::tls_fallback::TlsFallback;
 use crate::config::Cluster;
@@ -36,8 +37,8 @@ const KEEPALIVE: Duration = Duration::from_secs(30);
 /// Connects to the nodes of one cluster: holds what all their clients share.
 #[derive(Debug)]
 pub struct Connector {
-    pub(super) cluster: Arc<Cluster>,
-    pub(super) timeout: Duration,
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) timeout: Duration,
     /// Limits the pause between attempts to connect to a node that cannot be reached.
     pub max_backoff: Duration,
     /// Counts the connections that were opened, TLS handshake included.
@@ -171,9 +172,11 @@ impl Connector {
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
     ) -> Result<Connection, ClassifiedError> {
-        let (stream, certificate_expiry) = self.open_stream(target, addresses, deadline).await?;
+        let (stream, certificate_expiry, socket) = self.open_stream(target, addresses, deadline).await?;
         self.counters.connects.inc();
-        Ok(Connection::new(stream, Request::greeting(login), certificate_expiry))
+        let mut connection = Connection::new(stream, Request::greeting(login), certificate_expiry);
+        connection.socket = socket;
+        Ok(connection)
     }
 
     /// Opens a stream. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
@@ -183,9 +186,8 @@ impl Connector {
         target: &Target,
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
-    ) -> Result<(Box<dyn ByteStream>, CertificateExpiry), ClassifiedError> {
-        let mut certificate_expiry = CertificateExpiry::default();
-        let stream: Box<dyn ByteStream> = match (target, self.current_tls()) {
+    ) -> Result<OpenStream, ClassifiedError> {
+        let opened: OpenStream = match (target, self.current_tls()) {
             // What a node announces to clients with TLS if it has no port for it, and to others likewise.
             (Target::Tcp(Address { port: 0, .. }), None) => {
                 return Err(QueryError::Tls("the node accepts only connections with TLS".to_owned()).into());
@@ -201,17 +203,15 @@ impl Connector {
                         .unwrap_or_else(|| QueryError::Connect(error.to_string()).with_cause(cause))
                 })?;
                 self.totals.update(target, |totals| totals.connections += 1);
-                Box::new(stream)
+                (Box::new(stream), CertificateExpiry::default(), None)
             }
-            (Target::Tcp(address), None) => Box::new(self.connect_tcp(address, addresses, deadline).await?),
-            (Target::Tcp(address), Some(tls)) => {
-                let (stream, ends) = self.connect_tls(tls, address, addresses, deadline).await?;
-                certificate_expiry = ends;
-                stream
+            (Target::Tcp(address), None) => {
+                without_tls(self.connect_tcp(address, addresses, deadline).await?)
             }
+            (Target::Tcp(address), Some(tls)) => self.connect_tls(tls, address, addresses, deadline).await?,
         };
-        self.totals.update(target, |totals| totals.certificate_expiry = certificate_expiry);
-        Ok((stream, certificate_expiry))
+        self.totals.update(target, |totals| totals.certificate_expiry = opened.1);
+        Ok(opened)
     }
 
     /// Connects with TLS; or without, if `tls` has no value and the server speaks none.
@@ -221,8 +221,9 @@ impl Connector {
         address: &Address,
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
-    ) -> Result<(Box<dyn ByteStream>, CertificateExpiry), ClassifiedError> {
+    ) -> Result<OpenStream, ClassifiedError> {
         let stream = self.connect_tcp(address, addresses, deadline).await?;
+        let socket = identify_socket(&stream);
         let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
         let target = Target::Tcp(address.clone());
         let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
@@ -238,7 +239,7 @@ impl Connector {
             }
         };
         let error = match deadline.run(Step::Handshake, handshake).await? {
-            Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
+            Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry, socket)),
             Err(HandshakeError { reason, expired_at }) => {
                 if expired_at.is_some() {
                     self.totals.update(&target, |totals| totals.certificate_expiry.server = expired_at);
@@ -253,7 +254,7 @@ impl Connector {
             return Err(error);
         }
         self.fallback.switch_to_plain(&self.cluster)?;
-        Ok((Box::new(connect_any(addresses, deadline).await?), CertificateExpiry::default()))
+        Ok(without_tls(connect_any(addresses, deadline).await?))
     }
 
     /// Resolves the host name and connects. If it cannot be resolved, half of the time is left to try the known addresses.
@@ -275,6 +276,14 @@ impl Connector {
         self.totals.update(&Target::Tcp(address.clone()), |totals| totals.connections += 1);
         Ok(stream)
     }
+}
+
+/// A stream, the dates of its certificates, and its TCP socket.
+type OpenStream = (Box<dyn ByteStream>, CertificateExpiry, Option<SocketId>);
+
+fn without_tls(stream: TcpStream) -> OpenStream {
+    let socket = identify_socket(&stream);
+    (Box::new(stream), CertificateExpiry::default(), socket)
 }
 
 /// Whether a server replies without TLS before the deadline.

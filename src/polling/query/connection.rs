@@ -3,13 +3,14 @@
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::deadline::{Deadline, Step};
 use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
 use super::request::{Request, Timing};
+use super::socket_table::SocketId;
 use crate::commands::CommandId;
 use crate::config::Cluster;
 use crate::model::errors::{ClassifiedError, QueryError};
@@ -29,14 +30,25 @@ pub(super) struct Connection {
     /// Begins the next request: AUTH and CLIENT SETNAME on a new connection, then nothing.
     greeting: Request,
     requests: u64,
-    /// More replies came than were requested.
-    has_excess_replies: bool,
+    /// It was closed, or later replies may not belong to their commands.
+    is_broken: bool,
+    ping: PingState,
+    pub(super) socket: Option<SocketId>,
     pub(super) last_replies: LastReplies,
     /// The server takes one name in a CONFIG GET, as Redis 6.2 does.
     has_single_settings: bool,
     /// When the certificates of the TLS handshake expire.
     pub(super) certificate_expiry: CertificateExpiry,
     opened: Instant,
+}
+
+/// The state of the PINGs between two requests.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PingState {
+    Ready,
+    Sent,
+    /// The server counts each error, so no further PING is sent until one in a request has succeeded.
+    Refused,
 }
 
 /// The commands of a request.
@@ -84,7 +96,9 @@ impl Connection {
             stream,
             greeting,
             requests: 0,
-            has_excess_replies: false,
+            is_broken: false,
+            ping: PingState::Ready,
+            socket: None,
             last_replies: LastReplies::default(),
             has_single_settings: false,
             certificate_expiry,
@@ -96,8 +110,8 @@ impl Connection {
     /// or bytes that no command requested and that would be taken for the next reply. Nor if a certificate expires within
     /// `certificate_seconds`.
     pub(super) fn is_reusable(&mut self, certificate_seconds: f64) -> bool {
-        !self.has_excess_replies
-            && self.stream.read(&mut [0]).now_or_never().is_none()
+        !self.is_broken
+            && (self.ping == PingState::Sent || self.stream.read(&mut [0]).now_or_never().is_none())
             && !self.needs_certificate_check(Instant::now(), system_clock::wall_time(), certificate_seconds)
     }
 
@@ -109,6 +123,38 @@ impl Connection {
         let remaining = ends.map(|end| end.seconds_since(wall)).reduce(f64::min);
         now.saturating_duration_since(self.opened) > CERTIFICATE_CHECK
             && remaining.is_some_and(|remaining| (0.0..seconds).contains(&remaining))
+    }
+
+    /// Sends PING without waiting, and returns whether it has done so.
+    pub(super) fn send_ping(&mut self) -> bool {
+        if self.is_broken || self.ping != PingState::Ready {
+            return false;
+        }
+        let write = async {
+            self.stream.write_all(b"*1\r\n$4\r\nPING\r\n").await?;
+            self.stream.flush().await
+        };
+        match write.now_or_never() {
+            Some(Ok(())) => self.ping = PingState::Sent,
+            _ => self.is_broken = true,
+        }
+        !self.is_broken
+    }
+
+    /// Reads as much of the reply to that PING as has arrived.
+    pub(super) fn read_pong(&mut self) -> PingState {
+        let mut buffer = [0; 512];
+        if self.ping == PingState::Sent
+            && let Some(size) = self.stream.read(&mut buffer).now_or_never()
+        {
+            match &buffer[..size.unwrap_or(0)] {
+                b"+PONG\r\n" => self.ping = PingState::Ready,
+                [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
+                part @ [_, ..] if !part.contains(&b'\n') => {}
+                _ => (self.ping, self.is_broken) = (PingState::Refused, true),
+            }
+        }
+        self.ping
     }
 
     /// Makes the next request.
@@ -172,12 +218,16 @@ impl Connection {
         deadline: Deadline,
     ) -> Result<(Vec<Reply>, Timing), QueryFailure> {
         let mut reader = ReplyReader::new(&mut *self.stream);
+        reader.skips_line = self.ping == PingState::Sent;
         let (sent_at, sent) = (system_clock::now(), Instant::now());
         let replies = deadline.run(Step::FirstReply, reader.exchange(&request.bytes, request.len())).await;
         let response_time = reader.first_byte_at.map(|at| at.saturating_duration_since(sent));
         let reason = match replies {
             Ok(Some(replies)) => {
-                self.has_excess_replies = replies.len() > request.len();
+                self.is_broken = replies.len() > request.len();
+                let is_refused = self.last_replies.is_denied(CommandId::Ping)
+                    || matches!(replies.last(), Some(Reply::Error { .. }));
+                self.ping = if is_refused { PingState::Refused } else { PingState::Ready };
                 return Ok((replies, Timing { sent_at, response_time, duration: sent.elapsed() }));
             }
             Ok(None) => disconnect_reason(&reader.received, request.has_password()),
@@ -229,6 +279,21 @@ mod tests {
         let mut connection = new(client);
         drop(server);
         assert!(!connection.is_reusable(0.0));
+    }
+
+    #[tokio::test]
+    async fn request_skips_the_rest_of_the_reply_to_an_earlier_ping() {
+        let (client, mut server) = tokio::io::duplex(256);
+        let mut connection =
+            Connection::new(Box::new(client), Request::default(), CertificateExpiry::default());
+        assert!(connection.send_ping() && !connection.send_ping());
+        server.write_all(b"+PO").await.unwrap();
+        assert!(connection.read_pong() == PingState::Sent);
+        server.write_all(b"NG\r\n:1\r\n").await.unwrap();
+        assert!(connection.is_reusable(0.0));
+        let request = connection.next_request(Commands::Only(&[]));
+        let deadline = Deadline::after(Instant::now(), Duration::from_secs(10));
+        assert_eq!(connection.exchange(&request, deadline).await.unwrap().0, [Reply::Int(1)]);
     }
 
     #[tokio::test]

@@ -15,9 +15,11 @@ use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
 use super::refused_users::RefusedUsers;
 use super::request::Responses;
+use super::shared_connection::SharedConnection;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use crate::model::node_snapshot::pings::Pings;
 use crate::model::node_snapshot::{KeyCount, SlotStat};
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
@@ -34,8 +36,9 @@ type QueryResult = Result<Responses, QueryFailure>;
 pub struct NodeClient {
     target: Target,
     connector: Arc<Connector>,
-    /// Boxed because it is large, and moves through the futures of each query.
-    connection: Option<Box<Connection>>,
+    pub(crate) idle: SharedConnection,
+    /// The PINGs up to the last poll.
+    pub(crate) pings: Pings,
     /// Set while the last attempt to connect failed.
     backoff: Option<Backoff>,
     /// The addresses to which the target's host name last resolved.
@@ -50,7 +53,8 @@ impl NodeClient {
         Self {
             target,
             connector,
-            connection: None,
+            idle: SharedConnection::default(),
+            pings: Pings::default(),
             backoff: None,
             addresses: Vec::new(),
             commands: 0,
@@ -65,7 +69,7 @@ impl NodeClient {
 
     /// Whether it has an open connection.
     pub fn is_connected(&self) -> bool {
-        self.connection.is_some()
+        self.idle.lock().connection.is_some()
     }
 
     /// Number of commands that the node has replied to.
@@ -75,7 +79,7 @@ impl NodeClient {
 
     /// Adds a slow command to the next query, unless the node has refused it.
     pub(crate) fn make_due(&mut self, id: CommandId) {
-        if let Some(connection) = &mut self.connection
+        if let Some(connection) = &mut self.idle.lock().connection
             && !matches!(connection.last_replies.get(id), Some(Reply::Error { .. }))
         {
             connection.last_replies.remove(id);
@@ -96,7 +100,9 @@ impl NodeClient {
             return replies.with_error(backoff.error.clone());
         }
         let cluster = Arc::clone(&self.connector.cluster);
-        let responses = match self.send(Commands::Due(options, &cluster)).await {
+        let result = self.send(Commands::Due(options, &cluster)).await;
+        self.pings = self.idle.lock().take_pings();
+        let responses = match result {
             Ok(responses) => responses,
             Err(QueryFailure { reason, response_time }) => {
                 return Replies { response_time, duration: started.elapsed(), ..replies }.with_error(reason);
@@ -106,12 +112,12 @@ impl NodeClient {
         replies.response_time = responses.timing.response_time;
         replies.duration = responses.timing.duration;
         replies.slot_key_counts = responses.slot_keys;
-        if let Some(connection) = &mut self.connection {
+        if let Some(connection) = &mut self.idle.lock().connection {
             replies.command_replies = connection.last_replies.record(responses.command_replies);
             replies.certificate_expiry = connection.certificate_expiry;
             self.refused_users.update(&replies);
         }
-        replies.exporter_commands = self.commands;
+        replies.exporter_commands = self.commands + self.pings.sent;
         ClassifiedReplies { replies, error_cause: None }
     }
 
@@ -128,7 +134,7 @@ impl NodeClient {
     ) -> ClassifiedReplies {
         match self.send(Commands::Only(commands)).await {
             Ok(responses) => {
-                if let Some(connection) = &mut self.connection {
+                if let Some(connection) = &mut self.idle.lock().connection {
                     connection.last_replies.record_denials(&responses.command_replies);
                 }
                 node.replies.command_replies.extend(responses.command_replies);
@@ -177,9 +183,8 @@ impl NodeClient {
             true => 0.0,
             false => self.connector.cluster.limits.certificate_remaining_seconds,
         };
-        if let Some(mut connection) = self.connection.take()
-            && connection.is_reusable(certificate_seconds)
-        {
+        let open = self.idle.lock().take_for_query(certificate_seconds);
+        if let Some(connection) = open {
             match self.send_over(connection, commands, deadline).await {
                 // Closed since the last poll: the server was restarted, has a `timeout` setting, or somebody sent CLIENT
                 // KILL. Only a new connection shows whether the node is up now.
@@ -273,7 +278,7 @@ impl NodeClient {
         };
         let has_replied =
             self.send_over(Box::new(connection), Commands::Only(&[CommandId::Ping]), deadline).await.is_ok();
-        self.connection = None;
+        self.idle.lock().connection = None;
         has_replied
     }
 
@@ -286,11 +291,16 @@ impl NodeClient {
         deadline: Deadline,
     ) -> QueryResult {
         let request = connection.next_request(commands);
-        let (replies, timing) = connection.exchange(&request, deadline).await?;
+        let sent_at = system_clock::now();
+        let result = connection.exchange(&request, deadline).await;
+        let response_time =
+            result.as_ref().map_or_else(|failure| failure.response_time, |(_, it)| it.response_time);
+        self.idle.lock().end_wait(sent_at.plus(response_time.unwrap_or(deadline.timeout)));
+        let (replies, timing) = result?;
         self.commands += replies.len() as u64;
         self.connector.totals.count_denials(&self.target, &replies);
         let responses = request.assign(replies, timing);
-        self.connection = responses.is_ok().then_some(connection);
+        self.idle.lock().connection = responses.is_ok().then_some(connection);
         responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })
     }
 }

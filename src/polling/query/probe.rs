@@ -62,7 +62,7 @@ impl Probe {
     async fn connect(&self, login: Option<&Login>) -> ProbeResult {
         let started = Instant::now();
         let deadline = Deadline::after(started, self.connector.timeout);
-        let (stream, _) = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?;
+        let (stream, ..) = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?;
         let recording = Arc::new(Mutex::default());
         let stream = LimitedStream::new(stream, Arc::clone(&recording));
         let has_reply = deadline.run(Step::FirstReply, log_in_and_send(stream, login, self.command)).await;

@@ -53,11 +53,13 @@ pub(super) struct ReplyReader<'a> {
     pub(super) received: Received,
     /// When the first byte was read.
     pub(super) first_byte_at: Option<Instant>,
+    /// Whether the reply to an earlier PING comes first. It is one line.
+    pub(super) skips_line: bool,
 }
 
 impl<'a> ReplyReader<'a> {
     pub(super) fn new(stream: &'a mut dyn ByteStream) -> Self {
-        Self { stream, received: Received::default(), first_byte_at: None }
+        Self { stream, received: Received::default(), first_byte_at: None, skips_line: false }
     }
 
     /// Sends a request and reads a reply to each of its commands, and further replies if they came with the last one. `None`
@@ -93,6 +95,14 @@ impl<'a> ReplyReader<'a> {
         if result.is_err() || arrived.is_empty() {
             self.received.error = Some(result.err().unwrap_or(io::ErrorKind::UnexpectedEof.into()));
             return Poll::Ready(None);
+        }
+        while self.skips_line
+            && let Some(byte) = arrived.split_off_first()
+        {
+            self.skips_line = *byte != b'\n';
+        }
+        if arrived.is_empty() {
+            return Poll::Ready(Some(()));
         }
         self.first_byte_at.get_or_insert_with(Instant::now);
         self.received.add(arrived);

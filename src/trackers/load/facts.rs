@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use crate::model::command_kinds::CommandName;
+use crate::model::event_log::stall::Stall;
 use crate::model::info::Number;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
@@ -203,6 +204,12 @@ pub struct NodeLoad {
     pub is_saturated: bool,
     #[doc(hidden)]
     pub slow_replies: Option<SlowReplies>,
+    /// Its recent stalls, oldest first, the short ones included.
+    #[doc(hidden)]
+    pub stalls: Arc<[Stall]>,
+    /// The number and the seconds of its stalls since the exporter started; `None` if it does not report its commands.
+    #[doc(hidden)]
+    pub stall_totals: Option<(u64, f64)>,
     /// Whether its slow log is to be read now.
     #[doc(hidden)]
     pub needs_slow_log: bool,

@@ -11,7 +11,8 @@ use super::busy_time::{CommandReading, Reading};
 use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
-use super::stalls::{RecentStalls, Wait, find_stall};
+use super::stall_causes::Period;
+use super::stalls::{RecentStalls, Waits, find_shortest_stall};
 use super::time_use::measure_time_use;
 use crate::counters::{Continuity, Readings, Window};
 use crate::model::check_limits::Limits;
@@ -21,7 +22,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::stall::Stall;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::parse::slow_log::SlowLog;
+use crate::parse::slow_log::{SlowLog, SlowLogFailure};
 
 /// The load is measured over 15 seconds. Polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
@@ -31,6 +32,8 @@ const MIN_SECONDS: f64 = 0.9;
 const USUAL_INTERVAL: f64 = 300.0;
 /// Time between two readings of the slow log of a node that stays saturated or slow.
 const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
+/// The same for other nodes, if its length stays the same. That of a full log always does.
+const FULL_SLOW_LOG_INTERVAL: Duration = Duration::from_secs(300);
 
 /// One process of a node.
 #[derive(Clone, Debug, Default)]
@@ -40,13 +43,17 @@ struct Process {
     /// The next usual time use, and when it was measured.
     next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
     replies: ReplyTimes,
-    wait: Wait,
+    waits: Waits,
+    /// The last time use without a stall in it.
+    calm_use: Option<Arc<TimeUse>>,
+    /// The length of the slow log, and when it is read again if that stays the same.
+    slow_log_length: Option<(u64, MonotonicTime)>,
     slow_log_due_at: MonotonicTime,
     has_new_slow_log: bool,
     load: NodeLoad,
 }
 
-/// The load of all nodes. Only stalls are stored: reply times depend on where this process runs.
+/// The load of all nodes. Only long stalls are stored: reply times depend on where this process runs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
@@ -55,8 +62,8 @@ pub(crate) struct LoadTracker {
 }
 
 impl LoadTracker {
-    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. The counters of the `blocked`
-    /// nodes confirm that their last late reply was no delay on the exporter's path.
+    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. For the `blocked` nodes,
+    /// it is proved that their last late reply was no delay on the exporter's path.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
@@ -73,22 +80,30 @@ impl LoadTracker {
         let mut loads = Vec::with_capacity(view.members.len());
         for (member, clock) in view.members.iter().zip(clocks) {
             let process = self.processes.entry(member.id).or_default();
-            let Some(snapshot) = member.snapshot.as_deref().filter(|_| !is_blind) else {
-                process.wait = Wait::default();
+            let Some(snapshot) = member.snapshot.as_deref() else {
+                process.waits = Waits::default();
                 loads.push(NodeLoad::default());
                 continue;
             };
             process.follow_restart(snapshot);
-            process.wait.add_query(view, snapshot, blocked.contains(&member.id), limits);
-            let mut stalls = process.add_counters(member, snapshot, limits);
-            let busy = process.load.busy.map(|busy| busy.share);
-            process.load.slow_replies = process.replies.add_query(member, *clock, busy, &surroundings);
-            process.judge(snapshot.queried_at, limits);
-            process.load.needs_slow_log |= !stalls.is_empty();
-            if std::mem::take(&mut process.has_new_slow_log) {
-                stalls.extend(self.stalls.find_in_slow_log(view, member, &process.load, limits));
+            process.waits.add_query(view, snapshot, process.replies.usual().unwrap_or(0.0), limits);
+            process.waits.is_confirmed |= blocked.contains(&member.id);
+            process.load.forget_old_stalls(view.polled_at, limits);
+            for stall in process.add_counters(member, snapshot, limits) {
+                process.load.count_stall(&stall);
+                process.load.needs_slow_log |=
+                    stall.seconds >= limits.node_response_seconds || stall.command().is_some();
+                self.stalls.add(stall, limits);
             }
-            stalls.into_iter().for_each(|stall| self.stalls.add(stall));
+            let busy = process.load.busy.map(|busy| busy.share);
+            if !is_blind {
+                process.load.slow_replies = process.replies.add_query(member, *clock, busy, &surroundings);
+                process.judge(snapshot.queried_at, limits);
+            }
+            process.follow_slow_log(snapshot);
+            if std::mem::take(&mut process.has_new_slow_log) {
+                self.stalls.add_slow_log(view, member, &mut process.load, limits);
+            }
             loads.push(if member.info().is_some() { process.load.clone() } else { NodeLoad::default() });
             process.load.needs_slow_log = false;
         }
@@ -110,7 +125,7 @@ impl Process {
         if snapshot.is_loading()
             || (snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted)
         {
-            *self = Self::default();
+            self.load.stall_totals = std::mem::take(self).load.stall_totals;
         }
     }
 
@@ -124,7 +139,7 @@ impl Process {
         self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
         self.command_readings.follow(snapshot);
         let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
-        let earlier_use = self.load.time_use.clone();
+        self.load.stall_totals.get_or_insert_default();
         let step = self.command_readings.add(snapshot, reading.at, now.clone(), WINDOW);
         if let Some((span, first)) =
             self.command_readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS)
@@ -137,12 +152,41 @@ impl Process {
         {
             busy.share = busy.share.max(time.total()).min(1.0);
         }
-        let wait = std::mem::take(&mut self.wait);
+        let waits = std::mem::take(&mut self.waits);
         let Some((span, last)) = step.filter(|(span, _)| !span.was_reset) else {
             self.load.needs_slow_log = now.has_slow_command(limits.node_response_seconds);
             return Vec::new();
         };
-        Vec::from_iter(find_stall(member, &now, (span, &last), earlier_use.as_deref(), wait, limits))
+        let (calm, shortest) = (self.calm_use.as_deref(), find_shortest_stall(limits));
+        let has_aof = !waits.all.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
+        let period = Period { now: &now, last: &last, span, calm, has_aof, shortest };
+        let mut stalls = Vec::new();
+        for (cause, seconds, before) in period.find_stalls(&waits.all, waits.is_confirmed) {
+            let label = Arc::clone(&member.label);
+            stalls.push(Stall { node: member.id, label, cause, seconds, after: last.reading.at, before });
+        }
+        let last_stall = stalls.last().or(self.load.stalls.last()).map(|stall| stall.before);
+        if last_stall <= self.command_readings.since_first().map(|(_, first)| first.reading.at) {
+            self.calm_use.clone_from(&self.load.time_use);
+        } else if stalls.is_empty() && span.seconds >= MIN_SECONDS {
+            self.calm_use = Some(Arc::new(measure_time_use(&now, &last, span)));
+        }
+        stalls
+    }
+
+    /// Has a slow log read that may have new entries. A node logs each refusal, so the exporter's user must be known to have
+    /// that right, or another right of administrators.
+    fn follow_slow_log(&mut self, snapshot: &NodeSnapshot) {
+        let (Ok(length), now) = (&snapshot.slowlog_length, snapshot.queried_at) else { return };
+        let (known, due_at) = self.slow_log_length.get_or_insert((*length, now.plus(SLOW_LOG_INTERVAL)));
+        if length != known || (*length > 0 && *due_at <= now) {
+            (*known, *due_at) = (*length, now.plus(FULL_SLOW_LOG_INTERVAL));
+            self.load.needs_slow_log |= match self.load.slow_log {
+                None => snapshot.user_names.is_ok(),
+                Some(Ok(_) | Err(SlowLogFailure::Failed)) => true,
+                Some(Err(_)) => false,
+            };
+        }
     }
 
     /// Decides whether the node is saturated, and what is usual for it.

@@ -67,9 +67,10 @@ impl Counters {
         let processed = reading.processed.balance_requests_since(previous, span);
         self.step = self.poll_requests.estimate(processed, span.seconds, self.requests.latest.as_deref());
         let (window, first) = self.processed.since_first().unwrap_or((span, &previous));
-        let spans = [(previous, span), (*first, window)];
-        self.activity =
-            Some(spans.map(|(earlier, span)| reading.processed.measure_activity_since(earlier, span)));
+        let (spans, others) = ([(previous, span), (*first, window)], self.poll_requests.estimate_others());
+        self.activity = Some(
+            spans.map(|(earlier, span)| reading.processed.measure_activity_since(earlier, span, others)),
+        );
     }
 
     /// Forgets what only the previous poll has shown.

@@ -23,6 +23,11 @@ pub(super) struct PollRequests {
 }
 
 impl PollRequests {
+    /// The usual rate of the commands that are no requests.
+    pub(super) fn estimate_others(&self) -> f64 {
+        self.others[0].min(self.others[1]).max(0.0)
+    }
+
     /// The step of a poll in which so many commands were `processed`. `latest` are the rates if this poll has measured them.
     pub(super) fn estimate(
         &mut self,
@@ -31,7 +36,7 @@ impl PollRequests {
         latest: Option<&RequestRates>,
     ) -> Option<Step> {
         let processed = processed + std::mem::replace(&mut self.early, processed.min(0.0));
-        let usual_others = self.others[0].min(self.others[1]).max(0.0);
+        let usual_others = self.estimate_others();
         let estimate = (processed / seconds - usual_others).max(0.0);
         let rate = match (latest, self.known) {
             (Some(latest), known) => {

@@ -33,6 +33,8 @@ pub(super) struct Processed {
     is_primary: bool,
     commands: u64,
     exporter_commands: u64,
+    /// Those of them that were PINGs between polls.
+    exporter_pings: u64,
     replicas: usize,
     lookups: u64,
     moved: u64,
@@ -84,7 +86,7 @@ pub(super) struct Growth<'a> {
     pub(super) errors: Option<BTreeMap<&'static str, f64>>,
     /// The requests that ran, as far as INFO alone shows.
     pub(super) estimated_requests: f64,
-    /// The commands of this exporter.
+    /// The commands of this exporter that came in pipelines.
     pub(super) own_commands: f64,
     /// The most PINGs that this exporter can have had refused.
     pub(super) own_refused_pings: f64,
@@ -128,16 +130,23 @@ impl Processed {
         commands - self.count_own_commands_since(earlier) - of_replicas
     }
 
-    /// What the node has done per second since an earlier reply.
-    pub(super) fn measure_activity_since(self, earlier: Self, span: Span) -> Activity {
+    /// What the node has done per second since an earlier reply. `others` is its usual rate of commands that are no requests.
+    pub(super) fn measure_activity_since(self, earlier: Self, span: Span, others: f64) -> Activity {
+        let pings_of_pair = self.count_own_pings_since(earlier).min(others * span.seconds);
         let rate = |now, before| divide(span.count(now, before) as f64, span.seconds);
         Activity {
             seconds: span.seconds,
-            handled: divide(self.estimate_requests_since(earlier, span), span.seconds)
-                + rate(self.other_errors, earlier.other_errors),
+            handled: divide(
+                (self.estimate_requests_since(earlier, span) - pings_of_pair).max(0.0),
+                span.seconds,
+            ) + rate(self.other_errors, earlier.other_errors),
             moved: rate(self.moved, earlier.moved),
             try_again: rate(self.try_again, earlier.try_again),
         }
+    }
+
+    fn count_own_pings_since(self, earlier: Self) -> f64 {
+        count_growth(self.exporter_pings, earlier.exporter_pings) as f64
     }
 
     fn count_own_commands_since(self, earlier: Self) -> f64 {
@@ -156,6 +165,7 @@ impl Reading {
                 is_primary: member.is_primary(),
                 commands: snapshot.count_commands()?,
                 exporter_commands: snapshot.exporter_commands,
+                exporter_pings: snapshot.pings.sent,
                 replicas: member.replication().map_or(0, |replication| replication.replicas.len()),
                 lookups: count("keyspace_hits").saturating_add(count("keyspace_misses")),
                 moved: snapshot.error_counts.get(MOVED).unwrap_or(0),
@@ -213,7 +223,7 @@ impl Reading {
             commands: commands.map(|(now, before)| list_calls(now, before, span)),
             errors: count_errors(&self.errors, &earlier.errors, span, ignored),
             estimated_requests: self.processed.estimate_requests_since(earlier.processed, span),
-            own_commands,
+            own_commands: own_commands - self.processed.count_own_pings_since(earlier.processed),
             own_refused_pings: if self.refuses_pings { own_commands.max(1.0) } else { 0.0 },
             own_unknown_commands: earlier.own_unknown_commands as f64,
             // The commands that followed the earlier INFO in its pipeline are not in its counts.

@@ -3,6 +3,7 @@
 mod balance;
 mod causes;
 mod changes;
+mod repeated_stalls;
 mod replies;
 mod saturation;
 mod slow_nodes;

@@ -16,7 +16,8 @@ use crate::common::real_servers::{Cluster, available, await_that, id, server};
 use crate::common::scrape_jobs::export_jobs;
 
 /// Parts of the locations of queries that can return nothing while the cluster is healthy.
-const NEED_FAULT: [&str; 10] = [
+const NEED_FAULT: [&str; 11] = [
+    "stalls B",
     "Share done",
     "Time left",
     "Findings",
@@ -100,7 +101,11 @@ fn every_query_returns_series_from_a_real_cluster() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
-    let cluster = Cluster::of(3, 1).conf("maxmemory 256mb").node_timeout_ms(2000).boot();
+    let cluster = Cluster::of(3, 1)
+        .conf("maxmemory 256mb")
+        .conf("enable-debug-command yes")
+        .node_timeout_ms(2000)
+        .boot();
     for node in cluster.nodes() {
         // Each node owns a third of these keys and rejects the others.
         (0..20).for_each(|key| drop(cluster.cli(node, &["SET", &format!("key:{key}"), "1"])));
@@ -133,6 +138,7 @@ fn every_query_returns_series_from_a_real_cluster() {
         assert_same_series(&prometheus, job, &healthy_queries, cluster.replica(0));
     }
 
+    assert_eq!(cluster.cli(cluster.primary(2), &["DEBUG", "SLEEP", "0.7"]), "OK");
     assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER"]), "OK");
     cluster.kill(cluster.replica(1));
     move_one_of_three_keys(&cluster, &pair[0]);

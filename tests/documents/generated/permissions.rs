@@ -64,7 +64,7 @@ fn row(command: &Command) -> [String; 7] {
             "only to name clients: those that still use an old primary, and those that wait for paused writes"
         }
         Frequency::OnDemand if command.name == "slowlog_get" => {
-            "if a node is saturated, replies slowly or was blocked"
+            "if a node is saturated, replies slowly or was blocked; where it is allowed, also for new entries"
         }
         Frequency::OnDemand => "for open slots, and to count all keys of a primary",
     };

@@ -54,6 +54,9 @@ fn stall_names_command_and_client_and_no_argument() {
 
     let finding = await_finding(&exporter, "node_stalled", node, CLIENT);
     assert!(finding["summary"].as_str().unwrap().contains(&format!("EVAL blocked {node} for")), "{finding}");
+    exporter.until("the duration of the newest slow command is exported", |it| {
+        it.find("rediscluster_node_slowlog_last_duration_seconds", &[("redis_node", node)]) > Some(0.0)
+    });
     let get = |path| exporter.get(path, "").unwrap().body;
     assert!(get("/api/v1/clusters/e2e/events").contains("\"command\":\"EVAL\""));
     let run = |arguments: &[&str]| {

@@ -20,6 +20,7 @@ mod node_failures;
 mod nodes_differ;
 mod open_files;
 mod paused_writes;
+mod pings;
 mod printed_commands;
 mod prometheus;
 mod reload;

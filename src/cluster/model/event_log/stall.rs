@@ -1,16 +1,19 @@
-//! Stalls: seconds in which a node served nobody. And the entries of its slow log, which name the clients.
+//! Stalls: times in which a node served nobody.
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::model::cluster_nodes::NodeId;
 use crate::model::command_kinds::format_command;
-use crate::model::formats::format_seconds;
+use crate::model::formats::{format_seconds, format_short_time};
 use crate::model::time::MonotonicTime;
 
+/// The command that blocks clients without taking time, by its name in INFO commandstats.
+pub const CLIENT_PAUSE: &str = "client|pause";
+
 /// What blocked a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StallCause {
     /// A command, by its name in INFO commandstats.
@@ -19,8 +22,42 @@ pub enum StallCause {
     Fork,
     /// The removal of expired keys.
     Expiry,
-    /// The server shows that it was blocked, but not by what.
+    /// The eviction of keys.
+    Eviction,
+    /// The server was blocked, and does not show by what.
     Unknown,
+}
+
+impl StallCause {
+    /// The subject of a sentence.
+    pub fn describe(&self) -> String {
+        match self {
+            Self::Command(name) => format_command(name),
+            Self::Fork => "A fork for a snapshot".to_owned(),
+            Self::Expiry => "Removing expired keys".to_owned(),
+            Self::Eviction => "Evicting keys".to_owned(),
+            Self::Unknown => "An unknown cause".to_owned(),
+        }
+    }
+}
+
+/// A cause in a state file. Version 0.7.0 discards a file with a cause that it lacks, so eviction has a field of its own.
+#[derive(Serialize, Deserialize)]
+struct StoredCause {
+    cause: StallCause,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_eviction: bool,
+}
+
+fn store_cause<S: Serializer>(cause: &StallCause, to: S) -> Result<S::Ok, S::Error> {
+    let is_eviction = *cause == StallCause::Eviction;
+    StoredCause { cause: if is_eviction { StallCause::Unknown } else { cause.clone() }, is_eviction }
+        .serialize(to)
+}
+
+fn restore_cause<'de, D: Deserializer<'de>>(from: D) -> Result<StallCause, D::Error> {
+    let stored = StoredCause::deserialize(from)?;
+    Ok(if stored.is_eviction { StallCause::Eviction } else { stored.cause })
 }
 
 /// A stall of one node.
@@ -28,6 +65,7 @@ pub enum StallCause {
 pub struct Stall {
     pub node: NodeId,
     pub label: Arc<str>,
+    #[serde(flatten, serialize_with = "store_cause", deserialize_with = "restore_cause")]
     pub cause: StallCause,
     pub seconds: f64,
     /// The times between which it happened.
@@ -48,18 +86,17 @@ impl Stall {
     pub fn command(&self) -> Option<String> {
         match &self.cause {
             StallCause::Command(name) => Some(format_command(name)),
-            StallCause::Fork | StallCause::Expiry | StallCause::Unknown => None,
+            _ => None,
         }
     }
 
     /// A sentence without its full stop: `KEYS blocked 10.0.0.1:6379 for 10 s`.
     pub fn describe(&self) -> String {
-        let (node, time) = (&self.label, format_seconds(self.seconds));
+        let format = if self.seconds < 1.95 { format_short_time } else { format_seconds };
+        let (node, time) = (&self.label, format(self.seconds));
         match &self.cause {
-            StallCause::Command(name) => format!("{} blocked {node} for {time}", format_command(name)),
-            StallCause::Fork => format!("A fork for a snapshot blocked {node} for {time}"),
-            StallCause::Expiry => format!("Removing expired keys blocked {node} for {time}"),
             StallCause::Unknown => format!("{node} was blocked for {time}, and no command explains that"),
+            cause => format!("{} blocked {node} for {time}", cause.describe()),
         }
     }
 }

@@ -93,7 +93,7 @@ static ELASTICACHE: Service = Service {
     ..SELF_HOSTED_ROW
 };
 
-static ELASTICACHE_SERVERLESS: Service = Service {
+pub(super) static ELASTICACHE_SERVERLESS: Service = Service {
     name: "elasticache_serverless",
     title: "AWS ElastiCache Serverless",
     domains: &[".serverless.*.cache.amazonaws.com", ".serverless.*.cache.amazonaws.com.cn"],

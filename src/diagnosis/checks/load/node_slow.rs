@@ -2,6 +2,8 @@
 //! PING on an open connection to the first byte of the reply exceeds the limit. The same thread serves the cluster bus, so peers
 //! soon flag a node as PFAIL that is slower than half of `cluster-node-timeout`.
 //!
+//! A primary is also slow if it stalls again and again: see `repeated_stalls`.
+//!
 //! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be.
 //!
 //! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
@@ -9,13 +11,14 @@
 
 use super::load_causes::{LoadCause, find_load, find_load_cause, with_roles_for_load};
 use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
+use super::node_stalled::with_stall_cause;
+use super::repeated_stalls::find_repeated_stalls;
 use super::shard_overloaded;
 use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::failover::replicas_for_handover;
-use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
-use crate::model::event_log::stall::StallCause;
+use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::formats::format_busy;
 use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
 
@@ -25,12 +28,12 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Slow node: clients wait for its replies.",
     evaluate: evaluate,
-    shares_steps_of: Some("node_saturated"),
+    shares_steps_of: Some("node_stalled"),
     min_clear_time: minutes(5),
     extra_query: Some(ExtraQuery::HotSlots),
     hurts_clients: true,
     symptom: Symptom::Slowness,
-    limits: &["node_response_seconds", "node_response_critical_seconds", "slow_reply_seconds", "slow_replies_ratio"],
+    limits: &["node_response_seconds", "node_response_critical_seconds", "slow_reply_seconds", "slow_replies_ratio", "stalled_ratio"],
     metrics: &["node_response_seconds"],
 };
 
@@ -50,7 +53,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
-    node.snapshot.response_time.is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
+    context
+        .view
+        .measure_response(node.snapshot)
+        .is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
 }
 
 /// Those of an overloaded shard are at first left to the check that pages for it, which has a longer hold. Later they count here,
@@ -73,7 +79,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         return Unknown(format!("the response time of {node} is not known"));
     };
     let slow_replies = find_slow_replies(context, node);
-    if !is_late(context, node) && slow_replies.is_none() {
+    let repeated = find_repeated_stalls(context, node);
+    if !is_late(context, node) && slow_replies.is_none() && repeated.is_none() {
         let may_wait = node.unsigned(DELAYED_FSYNCS) > Some(0)
             && context.rate_since_last_reply(node, DELAYED_FSYNCS).is_none();
         return Clear.or_unknown(
@@ -81,27 +88,17 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         );
     }
     let (took, limit) = (response.as_secs_f64(), context.limits.node_response_seconds);
-    let cause =
-        find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
-    let mut summary = match slow_replies {
-        Some(slow) => describe_slow_node(context, node, &slow, cause.as_ref()),
-        None => describe_late_reply(context, node, took, cause.as_ref()),
-    };
-    let stall = find_stall_since(context, node.member.id, context.view.polled_at.minus(RECENT_STALL));
-    summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
     let replying = context.replying_nodes().count();
-    let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known)
-        && stall.is_none_or(|it| it.cause == StallCause::Unknown);
-    let situation = match cause {
-        Some(cause) => cause.situation,
-        None if stall.is_some_and(|stall| stall.command().is_some()) => "calls_are_slow",
-        None if slow > 1 && 2 * slow > replying => "most_nodes_are_slow",
-        None if slow_replies.is_some() && find_time_use(context, node).is_some() => "thread_is_idle",
-        None => "node_is_slow",
+    let finding = match repeated {
+        Some(stalls) => {
+            let finding = Finding::new(Subject::node(node.member), stalls.describe(node))
+                .with_evidence("stalls", Count(stalls.count as u64))
+                .with_evidence("blocked", Seconds(stalls.seconds));
+            with_stall_cause(context, finding, node.member, stalls.main[0])
+        }
+        None => explain_replies(context, node, took, slow > 1 && 2 * slow > replying),
     };
-    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) };
-    let finding = with_roles_for_load(context, finding, node)
-        .in_situation(situation)
+    let finding = finding
         .with_evidence("response", Seconds(took))
         .with_evidence("limit", Seconds(limit))
         .with_evidence("critical", took > context.limits.node_response_critical_seconds)
@@ -109,7 +106,39 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         .with_evidence("nodes_slow", Count(slow as u64))
         .with_evidence("nodes_answering", Count(replying as u64))
         .with_nodes(role::REPLICA, replicas_for_handover(context, node.member).next());
-    with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES).into()
+    with_load_evidence(context, finding, node).into()
+}
+
+/// The finding for slow replies, or for one reply that `took` too long.
+fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_slow: bool) -> Finding {
+    let (slow_replies, stall) = (find_slow_replies(context, node), find_explained_stall(context, node));
+    let cause =
+        find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
+    let idle_time = find_time_use(context, node).filter(|_| stall.is_none());
+    let mut summary = match slow_replies {
+        Some(slow) => describe_slow_node(node, &slow, cause.as_ref(), idle_time),
+        None => describe_late_reply(context, node, took, cause.as_ref()),
+    };
+    summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known) && stall.is_none();
+    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) };
+    let situation = match (cause, stall) {
+        (Some(cause), _) => cause.situation,
+        (None, Some(stall)) => return with_stall_cause(context, finding, node.member, stall),
+        _ if are_most_slow => "most_nodes_are_slow",
+        _ if slow_replies.is_some() && idle_time.is_some() => "thread_is_idle",
+        _ => "node_is_slow",
+    };
+    let finding = with_roles_for_load(context, finding, node).in_situation(situation);
+    with_slow_clients(context, finding, node, RECENT_ENTRIES)
+}
+
+/// The longest recent stall with a known cause.
+fn find_explained_stall<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a Stall> {
+    let since = context.view.polled_at.minus(RECENT_STALL);
+    let stalls = find_load(context, node)?.stalls.iter();
+    let explained = stalls.filter(|stall| stall.before >= since && stall.cause != StallCause::Unknown);
+    explained.max_by(|one, other| one.seconds.total_cmp(&other.seconds))
 }
 
 fn find_time_use<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a TimeUse> {
@@ -146,12 +175,12 @@ fn describe_late_reply(
 }
 
 fn describe_slow_node(
-    context: &Context<'_>,
     node: Node<'_>,
     slow: &SlowReplies,
     cause: Option<&LoadCause>,
+    idle_time: Option<&TimeUse>,
 ) -> String {
-    let reason = match (cause, find_time_use(context, node)) {
+    let reason = match (cause, idle_time) {
         (Some(cause), _) => format!(": {}", cause.text),
         (None, Some(time)) => {
             let busy = format_busy(time.total());

@@ -1,12 +1,13 @@
 //! A node was blocked for more than `node_response_seconds` within the last `stall_recent_seconds`: see `trackers::load`. The
-//! finding names the longest stall that has a known cause.
+//! finding names the longest stall that has a known cause, and counts the others.
 
+use super::load_causes::find_load;
 use super::load_evidence::with_slow_clients;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::framework::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
-use crate::model::event_log::stall::{Stall, StallCause};
+use crate::model::event_log::stall::{CLIENT_PAUSE, Stall, StallCause};
 use crate::model::time::MonotonicTime;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -17,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CommandStats)],
     expires: true,
+    shares_steps_of: Some("node_saturated"),
     symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "stall_recent_seconds"],
     metrics: &["node_response_seconds"],
@@ -35,21 +37,41 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     let stall = find_stall_since(context, last.node, MonotonicTime::default()).unwrap_or(last);
     let member = context.view.member(stall.node)?;
     let when = context.view.format_time(stall.before);
-    let situation = match stall.cause {
+    let mut summary = format!("Stall at {when}: {}.", stall.describe());
+    let recent = context.limits.stall_recent_seconds;
+    let load = context.replying_node(stall.node).and_then(|node| find_load(context, node));
+    let counted = load.into_iter().flat_map(|load| load.stalls.iter());
+    let count = counted.filter(|it| context.view.polled_at.seconds_since(it.before) < recent).count();
+    if count > 1 {
+        summary.push_str(&format!(" The node had {count} stalls in the last {}.", format_seconds(recent)));
+    }
+    let finding = Finding::new(Subject::node(member), summary)
+        .with_evidence("blocked", Seconds(stall.seconds))
+        .with_evidence("at", context.time(stall.before));
+    Some(with_stall_cause(context, finding, member, stall))
+}
+
+/// Selects the steps against the cause of a stall, and adds its evidence.
+pub(super) fn with_stall_cause(
+    context: &Context<'_>,
+    finding: Finding,
+    node: &Member,
+    stall: &Stall,
+) -> Finding {
+    let situation = match &stall.cause {
+        StallCause::Command(name) if **name == *CLIENT_PAUSE => "clients_were_paused",
         StallCause::Command(_) => "command_blocked",
         StallCause::Fork => "fork_blocked",
         StallCause::Expiry => "expiry_blocked",
+        StallCause::Eviction => "eviction_blocked",
         StallCause::Unknown => "host_blocked",
     };
-    let finding = Finding::new(Subject::node(member), format!("Stall at {when}: {}.", stall.describe()))
-        .in_situation(situation)
-        .with_optional_evidence("command", stall.command())
-        .with_evidence("blocked", Seconds(stall.seconds))
-        .with_evidence("at", context.time(stall.before));
     let finding =
-        with_expiry_roles(Finding { lacks_cause: stall.cause == StallCause::Unknown, ..finding }, member);
-    Some(match context.replying_node(stall.node) {
+        Finding { lacks_cause: stall.cause == StallCause::Unknown, ..with_expiry_roles(finding, node) }
+            .in_situation(situation)
+            .with_optional_evidence("command", stall.command());
+    match context.replying_node(node.id) {
         Some(node) => with_slow_clients(context, finding, node, context.limits.stall_recent_seconds),
         None => finding,
-    })
+    }
 }

@@ -185,6 +185,7 @@ fn stall_to_json(stall: &Stall) -> Json {
         StallCause::Command(_) => "command",
         StallCause::Fork => "fork",
         StallCause::Expiry => "expiry",
+        StallCause::Eviction => "eviction",
         StallCause::Unknown => "unknown",
     };
     let (node, id) = (&*stall.label, stall.node.to_string());

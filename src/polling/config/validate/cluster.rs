@@ -70,6 +70,7 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
             facts,
             seed_hosts,
             uses_tls: tls.is_some(),
+            skips_pings: raw.stall_pings == Some(false),
             skips_probes: raw.connection_probes == Some(false),
             skips_name_lookups: raw.name_lookups == Some(false),
             labels: ClusterLabels {

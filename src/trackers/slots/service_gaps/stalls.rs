@@ -1,6 +1,8 @@
 //! Whether a server shows that it was blocked while the exporter waited for its reply. Otherwise the delay may have been on the
 //! exporter's own path, and no client noticed it.
 //!
+//! If its host has acknowledged the request, the server was blocked. Where a proxy may have done that, the counters decide.
+//!
 //! A blocked server either works for longer than usual, or wakes up for its clients less often than usual: when it sleeps, waits
 //! for a disk or is stopped. Without clients, only its slow log shows it.
 //!
@@ -17,6 +19,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::info::Number;
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::pings::Delivery;
 use crate::model::time::MonotonicTime;
 
 /// Number of times between two polls that show what is usual: at least, and at most.
@@ -25,7 +28,9 @@ const MAX_USUAL: usize = 6;
 /// Wake-ups that must be missing. One or two are a matter of timing.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
 /// Wake-ups that a probe causes: its connection, its login, its PING and its end.
-const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
+const WAKE_UPS_PER_CONNECTION: u64 = 4;
+/// Wake-ups for each PING between polls. The other exporter of a pair sends as many, and may share the broken path.
+const WAKE_UPS_PER_PING: u64 = 2;
 /// Time in which a new entry of the slow log was written: its length is read only by slow polls.
 const SLOW_LOG_DELAY: Duration = Duration::from_secs(60);
 
@@ -49,14 +54,25 @@ impl Activity {
     }
 }
 
+/// What the exporter has seen since the last reply of an owner.
+#[derive(Clone, Debug, Default)]
+struct Silence {
+    /// The first and the last query without a reply.
+    missed: Option<(MonotonicTime, MonotonicTime)>,
+    /// Whether no node replied in one of these polls.
+    was_blind: bool,
+    /// Seconds for which acknowledged requests have waited.
+    acknowledged: f64,
+    has_reached_host: bool,
+}
+
 #[derive(Clone, Debug, Default)]
 struct OwnerActivity {
-    /// Its counters, with the connections that this exporter has opened.
+    /// Its counters, with the wake-ups that exporters have caused.
     readings: Readings<(Activity, u64)>,
     /// When it wrote its last reply.
     replied_at: Option<MonotonicTime>,
-    /// The first and the last query without a reply since then.
-    missed: Option<(MonotonicTime, MonotonicTime)>,
+    silence: Silence,
     usual: VecDeque<Activity>,
     slow_log_length: Option<u64>,
 }
@@ -82,7 +98,7 @@ impl StallTracker {
         self.owners.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
         if view.are_all_silent() {
             for known in self.owners.values_mut() {
-                known.readings.clear();
+                known.silence.was_blind = true;
                 known.slow_log_length = None;
             }
         }
@@ -109,38 +125,55 @@ impl OwnerActivity {
         waited: Duration,
         max_response: f64,
     ) -> Option<MonotonicTime> {
+        for wait in snapshot.pings.waits.iter().filter(|wait| wait.delivery != Delivery::Unknown) {
+            self.silence.acknowledged += wait.seconds();
+            self.silence.has_reached_host |= wait.delivery == Delivery::ToHost;
+        }
         let Some(now) = Activity::from_snapshot(snapshot) else {
-            self.missed =
-                Some((self.missed.map_or(snapshot.queried_at, |(first, _)| first), snapshot.queried_at));
+            let first = self.silence.missed.map_or(snapshot.queried_at, |(first, _)| first);
+            self.silence.missed = Some((first, snapshot.queried_at));
             return None;
         };
-        let silence = self.missed.take().map(|(first, last)| last.seconds_since(first));
+        let Silence { missed, was_blind, acknowledged, has_reached_host } = std::mem::take(&mut self.silence);
+        let silence = missed.map(|(first, last)| last.seconds_since(first));
         let is_late = silence.is_some() || waited.as_secs_f64() > max_response;
+        let own =
+            snapshot.exporter_connections * WAKE_UPS_PER_CONNECTION + snapshot.pings.sent * WAKE_UPS_PER_PING;
         let replied_at = snapshot.queried_at.plus(waited);
         let is_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
-        let step =
-            self.readings.add(snapshot, replied_at, (now, snapshot.exporter_connections), Window::PREVIOUS);
+        let step = self.readings.add(snapshot, replied_at, (now, own), Window::PREVIOUS);
         let before_at = self.replied_at.replace(replied_at)?;
         if is_restarted {
             return is_late.then_some(before_at);
         }
-        let (span, (before, earlier_connections)) = step?;
+        let (span, (before, earlier_own)) = step?;
         let (busy, wake_ups) =
             span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
         let (growth, seconds) = (Activity { busy, wake_ups }, span.seconds);
-        if is_late {
+        // A delay on the exporter's path holds up its probes and PINGs, too, so their wake-ups must not be missed then.
+        let wake_ups = (wake_ups - count_growth(own, earlier_own) as f64).max(0.0);
+        if is_late || acknowledged > 0.0 {
             // The queries that never arrived are missing wake-ups, too. So the counters must explain the whole silence.
-            let delay = waited.as_secs_f64().max(max_response).max(silence.unwrap_or(0.0));
-            return self.is_stall(growth, seconds, delay).then_some(before_at);
+            let of_polls = waited.as_secs_f64().max(max_response).max(silence.unwrap_or(0.0));
+            let delay = acknowledged.max(if is_late { of_polls } else { 0.0 });
+            let is_stall = match was_blind && acknowledged == 0.0 {
+                // The clients may have been behind the same broken network, so only the timer of the server counts.
+                true => growth.wake_ups < self.count_timer_cycles(snapshot) * (seconds - delay / 2.0),
+                false => has_reached_host || self.is_stall(Activity { busy, wake_ups }, seconds, delay),
+            };
+            return is_stall.then_some(before_at);
         }
         if seconds > 0.0 {
-            // A delay on the exporter's path holds up its probes, too, so their wake-ups must not be missed then.
-            let connections = count_growth(snapshot.exporter_connections, earlier_connections);
-            let wake_ups = (growth.wake_ups - connections as f64 * WAKE_UPS_PER_CONNECTION).max(0.0);
             self.usual.push_back(Activity { busy: growth.busy / seconds, wake_ups: wake_ups / seconds });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
         }
         None
+    }
+
+    /// The wake-ups per second that the server counts without any client.
+    fn count_timer_cycles(&self, snapshot: &NodeSnapshot) -> f64 {
+        let hz = snapshot.unsigned("eventloop_cycles").and(snapshot.unsigned("configured_hz")).unwrap_or(0);
+        self.usual.back().map_or(0.0, |usual| usual.wake_ups.min(hz as f64))
     }
 
     /// Whether the growth in so many seconds explains half of a delay.

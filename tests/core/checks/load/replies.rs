@@ -42,12 +42,12 @@ fn unusual_traffic_of_an_idle_thread_is_shown() {
 
 #[test]
 fn long_calls_are_the_cause_and_no_failover_is_advised() {
-    let work = [Calls("hgetall", 1.0, 0.36), Cpu(0.4)];
+    let work = [Calls("hgetall", 2.0, 0.36), Cpu(0.4)];
     let checked = delay_some(&mut Workload::new(), &work, Queued(180), 12);
     let (situation, summary) = describe(&checked, "node_slow");
     assert!(
         summary
-            .starts_with("10.0.0.1:6379 replies slowly: HGETALL takes 36 % of its time (each call 360 ms;"),
+            .starts_with("10.0.0.1:6379 replies slowly: HGETALL takes 36 % of its time (each call 180 ms;"),
         "{summary}"
     );
     assert_eq!(situation, "calls_are_slow");

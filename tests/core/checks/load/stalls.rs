@@ -142,6 +142,7 @@ fn slow_log_names_the_client_only_in_the_evidence() {
     let stalled = workload.poll(&KEYS, 1);
     add_slow_log(&mut workload, &stalled, "keys", 4_000_000);
     let checked = workload.poll(&USUAL, 1);
+    assert_eq!(checked.0.history.loads[0].stall_totals, Some((1, 4.0)));
     let finding = checked.finding("node_stalled");
     assert_eq!(evidence(finding, "slow_commands"), "KEYS from daily-job at 10.0.9.9:50123 (4.0 s)");
     assert!(!format!("{:?}{:?}", checked.0.alerts, checked.0.history.event_log).contains("daily-job"));

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::pings::{Delivery, Wait};
+
 use super::USUAL;
 use crate::checks::timeline::Timeline;
 use crate::common::scenario::CheckedPoll;
@@ -23,6 +26,8 @@ pub(in crate::checks) enum Work {
     Queued(u64),
     /// Its reply takes so many milliseconds on the way back.
     Delayed(u64),
+    /// A PING waits for so many milliseconds, until just after the query was sent.
+    Ping(u64, Delivery),
 }
 
 /// Three shards whose nodes count their work.
@@ -79,7 +84,12 @@ impl Workload {
             (node.response_time, node.duration) = (Some(time), time);
             node.command_replies.iter_mut().for_each(|reply| reply.duration = time);
         }
-        let checked = self.timeline.analyzer.replies(&replies);
+        let chosen = Vec::from_iter(self.nodes.iter().map(|name| cluster.address(name).to_string()));
+        let checked = self.timeline.analyzer.poll_with(&replies, &|node| {
+            if chosen.contains(&node.target.to_string()) {
+                add_waits(node, work);
+            }
+        });
         if polls > 1 { self.poll(work, polls - 1) } else { checked }
     }
 
@@ -99,8 +109,17 @@ impl Workload {
             }
             Work::Waits(share) => add("eventloop_duration_sum", "", share * 1e6),
             Work::Counter(field, rate) => add(field, "", rate),
-            Work::Queued(_) | Work::Delayed(_) => {}
+            Work::Queued(_) | Work::Delayed(_) | Work::Ping(..) => {}
         }
+    }
+}
+
+fn add_waits(node: &mut NodeSnapshot, work: &[Work]) {
+    for part in work {
+        let Work::Ping(millis, delivery) = *part else { continue };
+        let end = node.queried_at.plus(Duration::from_millis(1));
+        let [start, replied_at] = [millis, millis + 230].map(|it| end.minus(Duration::from_millis(it)));
+        node.pings.waits.push(Wait { replied_at, start, end, delivery });
     }
 }
 

@@ -1,0 +1,78 @@
+//! Whether a primary stalls again and again, and why.
+
+use super::load_causes::find_load;
+use crate::checks::prelude::*;
+use crate::model::check_limits::Limits;
+use crate::model::event_log::stall::{Stall, StallCause};
+use crate::model::formats::format_short_time;
+use crate::trackers::load::{STALL_WINDOW, find_shortest_stall};
+use crate::trackers::statistics::lower_median;
+
+/// Number of stalls within [`STALL_WINDOW`] that are no hiccups.
+const MIN_STALLS: usize = 5;
+/// Seconds without a stall after which they have ended, at the earliest. It is less than the hold of `node_slow`.
+const MIN_QUIET: f64 = 40.0;
+
+/// The stalls of a node in the five minutes up to its last one.
+pub(super) struct RepeatedStalls<'a> {
+    pub(super) count: usize,
+    pub(super) seconds: f64,
+    /// Those with the cause that has taken most time.
+    pub(super) main: Vec<&'a Stall>,
+}
+
+/// A saturated node lets its clients wait all the time, which other findings describe better.
+pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) -> Option<RepeatedStalls<'a>> {
+    let load = find_load(context, node).filter(|load| load.stalls.len() >= MIN_STALLS)?;
+    if !node.member.owns_slots() || load.is_saturated {
+        return None;
+    }
+    let tolerated = find_tolerated_wait(context.limits);
+    let mut stalls = load.stalls.iter().filter(|stall| stall.seconds >= tolerated).collect_vec();
+    let last = stalls.last()?.before;
+    stalls.retain(|stall| last.seconds_since(stall.before) <= STALL_WINDOW);
+    let pauses = stalls.windows(2).map(|pair| pair[1].before.seconds_since(pair[0].before));
+    let has_ended = context.view.polled_at.seconds_since(last) > MIN_QUIET.max(2.0 * find_long_pause(pauses));
+    let (count, seconds) = (stalls.len(), sum_seconds(&stalls));
+    if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
+        return None;
+    }
+    let by_cause = group_by(stalls, |stall| &stall.cause).into_values();
+    let main = by_cause.max_by(|one, other| sum_seconds(one).total_cmp(&sum_seconds(other)))?;
+    Some(RepeatedStalls { count, seconds, main })
+}
+
+/// The second longest pause between stalls. The longest may lie between a hiccup and a single burst.
+fn find_long_pause(pauses: impl Iterator<Item = f64>) -> f64 {
+    pauses.sorted_by(f64::total_cmp).nth_back(1).unwrap_or(0.0)
+}
+
+/// A user who has raised a limit for replies wants no alert for shorter waits.
+fn find_tolerated_wait(limits: &Limits) -> f64 {
+    let is_raised = limits.node_response_seconds > Limits::default().node_response_seconds;
+    limits.slow_reply_seconds.max(if is_raised {
+        limits.node_response_seconds
+    } else {
+        find_shortest_stall(limits)
+    })
+}
+
+fn sum_seconds(stalls: &[&Stall]) -> f64 {
+    stalls.iter().map(|stall| stall.seconds).sum()
+}
+
+impl RepeatedStalls<'_> {
+    pub(super) fn describe(&self, node: Node<'_>) -> String {
+        let each = lower_median(self.main.iter().map(|stall| stall.seconds).collect()).unwrap_or_default();
+        let (count, total, each) = (self.count, format_short_time(self.seconds), format_short_time(each));
+        let which =
+            if self.main.len() == count { "them".to_owned() } else { format!("{} of them", self.main.len()) };
+        let cause = match &self.main[0].cause {
+            StallCause::Unknown => {
+                format!("No command, fork, expiry or eviction explains {which}, so check its host")
+            }
+            cause => format!("{} caused {which}", cause.describe()),
+        };
+        format!("{count} stalls of about {each} blocked {node} for {total} within 5 min. {cause}.")
+    }
+}

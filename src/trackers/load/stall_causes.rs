@@ -1,0 +1,142 @@
+//! Finds the stalls between two replies to INFO commandstats, and their cause.
+//!
+//! A wait of the exporter is a stall if the server has spent about that much more time than usual on something, or if it is confirmed
+//! that the server was blocked. Without a wait, the counters prove a stall only if each call, fork or expired key took long.
+
+use super::busy_time::{CommandReading, Counter};
+use super::facts::{Activity, TimeUse};
+use crate::counters::Span;
+use crate::model::event_log::stall::{CLIENT_PAUSE, StallCause};
+use crate::model::node_snapshot::pings::Wait;
+use crate::model::time::MonotonicTime;
+
+/// Seconds from which a wait has ended with a later poll, and so may be much longer than its stall.
+const INEXACT_WAIT: f64 = 2.0;
+
+/// What a node has done between two readings.
+pub(super) struct Period<'a> {
+    pub(super) now: &'a CommandReading,
+    pub(super) last: &'a CommandReading,
+    pub(super) span: Span,
+    /// Its time use when it last had no stalls.
+    pub(super) calm: Option<&'a TimeUse>,
+    pub(super) has_aof: bool,
+    /// Seconds of the shortest stall.
+    pub(super) shortest: f64,
+}
+
+/// Something that may have blocked the node.
+struct Work {
+    cause: StallCause,
+    /// Its time, as far as that is unusual.
+    seconds: f64,
+    /// The seconds of each piece, if they are stalls.
+    piece: Option<f64>,
+    /// Decides between two kinds of work that contain each other.
+    weight: f64,
+}
+
+impl Period<'_> {
+    /// The cause, the seconds and the latest end of each stall, oldest first.
+    pub(super) fn find_stalls(
+        &self,
+        waits: &[Wait],
+        is_confirmed: bool,
+    ) -> Vec<(StallCause, f64, MonotonicTime)> {
+        let all = self.list_work(!waits.is_empty());
+        let mut left: f64 = all.iter().map(|work| work.seconds).sum();
+        let main = all.iter().max_by(|a, b| (a.seconds * a.weight).total_cmp(&(b.seconds * b.weight)));
+        let (mut stalls, mut explained) = (Vec::new(), 0.0);
+        for wait in waits {
+            let waited = wait.seconds();
+            let needed = waited * if waited < INEXACT_WAIT { 0.75 } else { 0.5 };
+            // Forks in a row are counted below, one by one.
+            if main.is_some_and(|it| {
+                it.cause == StallCause::Fork && it.piece.is_some_and(|piece| piece < needed)
+            }) && left >= needed
+            {
+                continue;
+            }
+            // Several shorter stalls do not prove that a long wait was one.
+            let main = main.filter(|work| is_confirmed || work.piece.is_none_or(|piece| piece >= needed));
+            if let Some(work) = main.filter(|_| left >= needed) {
+                let seconds = self.measure_stall(wait, work, work.seconds / waits.len() as f64);
+                (left, explained) = (left - waited, explained + seconds);
+                stalls.push((work.cause.clone(), seconds, wait.end));
+            } else if is_confirmed {
+                stalls.push((self.find_unmeasured_cause(needed), waited, wait.end));
+            }
+        }
+        if let Some(Work { cause, seconds, piece: Some(piece), .. }) = main {
+            let count = ((seconds - explained) / piece).round().min((self.span.seconds / piece).ceil());
+            stalls.extend(std::iter::repeat_n((cause.clone(), *piece, self.now.reading.at), count as usize));
+        }
+        stalls
+    }
+
+    /// A stall begins before the PING that meets it, so the time that the server has `measured` is more exact, where it fits.
+    fn measure_stall(&self, wait: &Wait, work: &Work, measured: f64) -> f64 {
+        let waited = wait.seconds();
+        // Without an earlier measurement, the time can be that of many fast calls.
+        let is_exact = work.piece.is_some() || self.calm.is_some();
+        let longest = if is_exact { wait.end.seconds_since(wait.replied_at) } else { waited };
+        measured.min(longest).max(if waited < INEXACT_WAIT { waited } else { waited / 2.0 })
+    }
+
+    fn growth(&self, counter: Counter) -> f64 {
+        self.now.counters.growth_since(&self.last.counters, counter, self.span)
+    }
+
+    fn list_work(&self, has_waited: bool) -> Vec<Work> {
+        let mut all = Vec::new();
+        let mut add = |cause: &dyn Fn() -> StallCause, seconds: f64, count: f64, usual: f64, weight| {
+            let piece = Some(seconds / count).filter(|piece| count > 0.0 && *piece >= self.shortest);
+            if piece.is_some() || has_waited {
+                let seconds = if piece.is_some() { seconds } else { (seconds - usual).max(0.0) };
+                all.push(Work { cause: cause(), seconds, piece, weight });
+            }
+        };
+        for calls in self.now.list_calls_since(self.last, self.span) {
+            let calm = self.calm.filter(|_| has_waited).and_then(|time| time.find_command(calls.name));
+            let usual = calm.map_or(0.0, |it| it.seconds_per_call() * calls.count);
+            // The time of a module's command can be that of its own threads.
+            if has_waited || (calls.seconds >= self.shortest && !calls.name.contains('.')) {
+                // The command inside a script says more than the script.
+                let weight = if calls.name.is_script() { 0.5 } else { 1.0 };
+                add(
+                    &|| StallCause::Command((**calls.name).into()),
+                    calls.seconds,
+                    calls.count,
+                    usual,
+                    weight,
+                );
+            }
+        }
+        // BGSAVE and PSYNC have the fork in their own time.
+        let forks = self.growth(Counter::Forks);
+        add(&|| StallCause::Fork, forks * self.now.fork_seconds, forks, 0.0, 2.0);
+        let usual = self.calm.map_or(0.0, |time| time.share_of(Activity::Expiry) * self.span.seconds);
+        let expiry = self.growth(Counter::ExpiryMillis) / 1e3;
+        add(&|| StallCause::Expiry, expiry, self.growth(Counter::ExpiredKeys), usual, 1.0);
+        all
+    }
+
+    /// The cause of a stall for which servers report no time. It must account for the `needed` seconds.
+    fn find_unmeasured_cause(&self, needed: f64) -> StallCause {
+        let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span).unwrap_or_default();
+        let calm = self.calm.map(|time| time.busy).unwrap_or_default();
+        // A node that always evicts may as well have waited for its disk.
+        let excess = match self.has_aof && self.calm.is_none_or(|time| time.traffic.evicted_keys > 0.0) {
+            true => busy.cpu.unwrap_or(0.0) - calm.cpu.unwrap_or(0.0),
+            false => busy.share - calm.share,
+        };
+        if self.growth(Counter::EvictedKeys) > 0.0 && excess * self.span.seconds >= needed {
+            return StallCause::Eviction;
+        }
+        let calls = self.now.list_calls_since(self.last, self.span);
+        match calls.iter().any(|calls| &**calls.name == CLIENT_PAUSE) {
+            true => StallCause::Command(CLIENT_PAUSE.into()),
+            false => StallCause::Unknown,
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Stalls that the PINGs between polls have met: their number, their cause, and when they are a finding.
+
+use std::sync::Arc;
+
+use rce_cluster::model::node_snapshot::pings::Delivery::{ToHost, ToHostOrProxy, Unknown};
+
+use super::workload::Work::{self, Calls, Counter, Cpu, Ping, Waits};
+use super::workload::with;
+use super::{USUAL, Workload, describe, firing};
+use crate::common::analyzed_replies::samples;
+use crate::common::scenario::CheckedPoll;
+
+const FREEZE: [Work; 1] = [Ping(700, ToHost)];
+
+/// Adds this work to every second poll, so many times.
+fn repeat(workload: &mut Workload, usual: &[Work], work: &[Work], times: usize) -> CheckedPoll {
+    workload.poll(usual, 1);
+    let checked = workload.poll(&with(usual, work), 1);
+    if times > 1 { repeat(workload, usual, work, times - 1) } else { checked }
+}
+
+/// The counters of the first primary.
+fn count(checked: CheckedPoll) -> [f64; 2] {
+    let all = samples(&Arc::new(checked.0));
+    ["rediscluster_node_stalls_total", "rediscluster_node_stalled_seconds_total"]
+        .map(|name| (all.value(name, &[("redis_node", "10.0.0.1:6379")]) * 10.0).round() / 10.0)
+}
+
+#[test]
+fn fifth_stall_is_a_finding_that_ends_with_the_stalls() {
+    let mut workload = Workload::new();
+    assert_eq!(firing(&repeat(&mut workload, &USUAL, &FREEZE, 4)), [""; 0]);
+    let summary = "5 stalls of about 700 ms blocked 10.0.0.1:6379 for 3.5 s within 5 min. \
+        No command, fork, expiry or eviction explains them, so check its host.";
+    assert_eq!(describe(&repeat(&mut workload, &USUAL, &FREEZE, 1), "node_slow"), ("host_blocked", summary));
+    assert_ne!(workload.poll(&USUAL, 8).is_due("node_slow"), Some(true), "one burst sends no alert");
+    let checked = workload.poll(&USUAL, 1);
+    assert_eq!(firing(&checked), [""; 0]);
+    assert_eq!(count(checked), [5.0, 3.5]);
+    assert_eq!(repeat(&mut workload, &USUAL, &FREEZE, 8).is_due("node_slow"), Some(true));
+}
+
+#[test]
+fn work_of_the_server_is_blamed_before_the_host() {
+    let expiry = [Counter("expire_cycle_cpu_milliseconds", 160.0), Counter("expired_keys", 900.0)];
+    let cases: [(&[Work], &str, &str); 6] = [
+        (&[Calls("get", 0.2, 0.16)], "command_blocked", "GET"),
+        (&[Calls("hset", 9e3, 0.09), Calls("sadd", 9e3, 0.07)], "command_blocked", "HSET"),
+        (&[Calls("bgsave", 0.2, 0.16), Counter("total_forks", 0.2)], "fork_blocked", "A fork for a snapshot"),
+        (&expiry, "expiry_blocked", "Removing expired keys"),
+        (&[Counter("evicted_keys", 0.2), Cpu(0.16)], "eviction_blocked", "Evicting keys"),
+        (&[Calls("client|pause", 0.2, 0.0)], "clients_were_paused", "CLIENT PAUSE"),
+    ];
+    for (work, situation, cause) in cases {
+        let mut workload = Workload::new();
+        workload.cluster = workload.cluster.clone().info("m1", "latest_fork_usec", "800000");
+        workload.poll(&with(&USUAL, &[Counter("total_forks", 0.0)]), 1);
+        let checked = repeat(&mut workload, &USUAL, &with(work, &FREEZE), 5);
+        let (found, summary) = describe(&checked, "node_slow");
+        assert!(
+            summary.starts_with("5 stalls") && summary.contains(&format!("{cause} caused them.")),
+            "{summary}"
+        );
+        assert_eq!(found, situation);
+    }
+}
+
+#[test]
+fn steady_work_is_not_blamed_for_a_freeze_or_a_slow_disk() {
+    let cache = [
+        Calls("get", 5e4, 0.3),
+        Counter("evicted_keys", 90.0),
+        Counter("expire_cycle_cpu_milliseconds", 150.0),
+        Cpu(0.6),
+    ];
+    for waits in [0.0, 0.16] {
+        let mut workload = Workload::unobserved();
+        workload.cluster = workload.cluster.clone().info("m1", "aof_enabled", "1");
+        workload.poll(&cache, 4);
+        let checked = repeat(&mut workload, &cache, &with(&FREEZE, &[Waits(waits)]), 5);
+        assert_eq!(describe(&checked, "node_slow").0, "host_blocked");
+    }
+}
+
+#[test]
+fn wait_that_may_be_on_the_path_needs_the_counters() {
+    let usual = with(&USUAL, &[Counter("eventloop_cycles", 100.0)]);
+    for (delivery, cycles, stalls) in
+        [(Unknown, -16.0, 0.0), (ToHostOrProxy, 0.0, 0.0), (ToHostOrProxy, -16.0, 2.0)]
+    {
+        let mut workload = Workload::unobserved();
+        workload.poll(&usual, 5);
+        let work = [Ping(700, delivery), Counter("eventloop_cycles", cycles)];
+        assert_eq!(count(repeat(&mut workload, &usual, &work, 2))[0], stalls, "{delivery:?}");
+    }
+}
+
+#[test]
+fn each_long_call_is_a_stall_without_a_ping() {
+    let checked = Workload::new().poll(&[Calls("hgetall", 1.0, 0.36), Cpu(0.4)], 3);
+    assert!(describe(&checked, "node_slow").1.starts_with("15 stalls of about 360 ms"));
+    assert_eq!(count(checked), [15.0, 5.4]);
+}
+
+#[test]
+fn batch_job_makes_no_stall_and_no_hiccup_long() {
+    let (mut workload, job) = (Workload::new(), [Calls("set", 9e4, 0.6), Cpu(0.6)]);
+    assert_eq!(count(repeat(&mut workload, &USUAL, &job, 1)), [0.0; 2]);
+    workload.poll(&USUAL, 4);
+    assert_eq!(firing(&repeat(&mut workload, &USUAL, &with(&job, &[Ping(300, ToHost)]), 1)), [""; 0]);
+}
+
+#[test]
+fn raised_limits_tolerate_stalls_that_are_still_counted() {
+    for raised in [(2.0, 0.05, 0.01), (1.0, 0.9, 0.01), (1.0, 0.05, 0.02)] {
+        let mut workload = Workload::new();
+        let limits = &mut workload.timeline.analyzer.setup.limits;
+        (limits.node_response_seconds, limits.slow_reply_seconds, limits.stalled_ratio) = raised;
+        let checked = repeat(&mut workload, &USUAL, &FREEZE, 5);
+        assert_eq!((firing(&checked), count(checked)[0]), (vec![], 5.0));
+    }
+}
+
+#[test]
+fn eviction_stays_the_cause_after_a_restart_of_the_exporter() {
+    let mut workload = Workload::new();
+    let checked =
+        repeat(&mut workload, &USUAL, &[Counter("evicted_keys", 0.2), Cpu(0.4), Ping(1900, ToHost)], 2);
+    assert!(describe(&checked, "node_stalled").1.contains("The node had 2 stalls in the last 15 min."));
+    let stored = serde_json::json!(checked.0.history.stalls[0]);
+    assert_eq!(stored["cause"], "unknown", "0.7.0 refuses a state file with a cause that it lacks");
+    workload.timeline.restart(10);
+    assert_eq!(describe(&workload.poll(&USUAL, 2), "node_stalled").0, "eviction_blocked");
+}
+
+#[test]
+fn freeze_of_all_nodes_shows_by_acknowledgements_or_by_their_timers() {
+    for (cycles, during) in [(100.0, &[Ping(2000, ToHostOrProxy)][..]), (12.0, &[])] {
+        let (mut workload, usual) =
+            (Workload::unobserved(), with(&USUAL, &[Counter("eventloop_cycles", cycles)]));
+        let healthy = workload.cluster.clone().info("m1", "configured_hz", "10");
+        workload.poll(&usual, 6);
+        workload.cluster = healthy.names().iter().fold(healthy.clone(), |cluster, name| cluster.hang(name));
+        workload.poll(during, 1);
+        workload.poll(&[], 2);
+        workload.cluster = healthy;
+        let checked = workload.poll(&usual, 1);
+        assert_eq!(describe(&checked, "node_stalled").0, "host_blocked");
+        assert_eq!(count(checked)[0], 1.0);
+    }
+}

@@ -1,0 +1,81 @@
+//! The PINGs between polls meet the stalls of real servers, and are neither requests nor further connections.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use crate::common::exporter::Exporter;
+use crate::common::real_servers::{Cluster, available, await_that, field, server};
+
+const STALLS: &str = "rediscluster_node_stalls_total";
+/// An interval and a timeout with which only the first poll happens.
+const ONE_POLL: [&str; 2] = ["1h", "1m"];
+
+fn watch(node: &str, [interval, timeout]: [&str; 2], keys: &str) -> Exporter {
+    let config = format!("clusters: [{{name: e2e, seeds: ['{node}'], {keys}}}]");
+    let exporter =
+        Exporter::with_file_and(&config, &["--poll.interval", interval, "--poll.timeout", timeout]);
+    exporter.until("stalls are counted", |it| it.all(STALLS, &[]).count() == 3);
+    exporter
+}
+
+fn count_pings(cluster: &Cluster, node: &str) -> u64 {
+    let line = field(&cluster.cli(node, &["INFO", "commandstats"]), "cmdstat_ping").unwrap_or_default();
+    line.split(['=', ',']).nth(1).map_or(0, |calls| calls.parse().unwrap())
+}
+
+#[test]
+fn short_freezes_of_a_server_are_stalls_and_those_of_the_exporter_are_not() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
+    let node = cluster.primary(0);
+    let (exporter, labels) = (watch(node, ["5s", "4s"], ""), [("redis_node", node)]);
+    exporter.signal("STOP");
+    sleep(Duration::from_secs(20));
+    exporter.signal("CONT");
+    assert!(exporter.fresh().value("rediscluster_node_stalled_seconds_total", &labels) < 15.0);
+    await_that("the freezes are a finding", || {
+        cluster.stop(node);
+        sleep(Duration::from_millis(800));
+        cluster.resume(node);
+        sleep(Duration::from_millis(500));
+        exporter.get("/api/v1/clusters", "").is_some_and(|it| it.body.contains("so check its host"))
+    });
+    let all = exporter.until("the stalls are exported", |it| it.find(STALLS, &labels) >= Some(5.0));
+    assert_eq!(all.value("rediscluster_node_requests_total", &labels), 0.0);
+}
+
+#[test]
+fn pings_use_the_connection_of_the_polls_and_stop_at_an_error() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
+    let node = cluster.primary(0);
+    let (_exporter, before) = (watch(node, ONE_POLL, ""), count_pings(&cluster, node));
+    await_that("PINGs arrive without a poll", || count_pings(&cluster, node) > before + 20);
+    await_that("only one connection is left", || cluster.number(node, &["INFO"], "connected_clients") == 2.0);
+    cluster.cli(node, &["ACL", "SETUSER", "default", "-ping"]);
+    let denials = || field(&cluster.cli(node, &["INFO"]), "errorstat_NOPERM");
+    await_that("a PING is denied", || denials().is_some());
+    sleep(Duration::from_secs(2));
+    assert_eq!(denials().unwrap(), "count=1");
+}
+
+#[test]
+fn pings_are_off_by_the_setting_and_where_they_cost_money() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
+    let node = cluster.primary(0);
+    for keys in ["stall_pings: false", "service: elasticache_serverless"] {
+        let _exporter = watch(node, ONE_POLL, keys);
+        await_that("the key count has ended, and no PING follows", || {
+            let before = count_pings(&cluster, node);
+            sleep(Duration::from_secs(3));
+            count_pings(&cluster, node) == before
+        });
+    }
+}
