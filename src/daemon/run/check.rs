@@ -27,6 +27,9 @@ use crate::storage::StateFile;
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
+/// A distant cluster gets the time of so many round trips more, in all and for each owner of slots, up to a limit.
+const KEY_COUNT_ROUND_TRIPS: (u32, u32) = (60, 20);
+const MAX_KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Number of counts that must find orphaned keys.
 const MAX_KEY_COUNTS: u32 = 2;
@@ -41,16 +44,18 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
     for cluster in &config.clusters {
         let (poller, first) = poll_first(config, &Arc::new(shorten_limits(cluster)), &context).await;
         pollers.push(poller);
-        first_polls.push(first.view.polled_at);
+        first_polls.push((first.view.polled_at, choose_count_timeout(&first)));
     }
-    let key_counts = join_all(pollers.iter_mut().map(|poller| poller.count_all_keys(KEY_COUNT_TIMEOUT)));
+    let key_counts = join_all(
+        pollers.iter_mut().zip(&first_polls).map(|(poller, (_, limit))| poller.count_all_keys(*limit)),
+    );
     tokio::join!(key_counts, tokio::time::sleep(config.poll.interval));
     let mut results = Vec::with_capacity(pollers.len());
     for poller in &mut pollers {
         results.push(poller.poll_and_name_clients().await);
     }
     let watches = itertools::izip!(&mut pollers, results, first_polls);
-    let mut results = join_all(watches.map(async |(poller, result, first)| {
+    let mut results = join_all(watches.map(async |(poller, result, (first, _))| {
         let notes = result.notes.clone();
         let result = confirm_orphaned_keys(poller, result).await;
         PollResult { notes, ..watch_open_slots(poller, result, first).await }
@@ -62,6 +67,14 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
         }
     }
     results
+}
+
+fn choose_count_timeout(result: &PollResult) -> Duration {
+    let times =
+        Vec::from_iter(result.view.owners().filter_map(|owner| owner.snapshot.as_ref()?.response_time));
+    let (longest, all) = (times.iter().copied().max().unwrap_or_default(), times.iter().sum::<Duration>());
+    (KEY_COUNT_TIMEOUT + longest * KEY_COUNT_ROUND_TRIPS.0 + all * KEY_COUNT_ROUND_TRIPS.1)
+        .min(MAX_KEY_COUNT_TIMEOUT)
 }
 
 /// Polls the seeds. If none replies, tries the addresses in the state file, where only the saved node ids count.
@@ -108,7 +121,7 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
         return result;
     }
     nodes.iter().filter_map(|node| node.replies_at()).for_each(|node| poller.request_key_count(node));
-    tokio::join!(poller.count_all_keys(KEY_COUNT_TIMEOUT), tokio::time::sleep(result.interval));
+    tokio::join!(poller.count_all_keys(choose_count_timeout(&result)), tokio::time::sleep(result.interval));
     poller.poll().await
 }
 

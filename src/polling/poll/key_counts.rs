@@ -32,7 +32,11 @@ use crate::system_clock::now;
 /// Slots that are counted in one pipeline: some 60 µs of server time.
 const SLOTS_PER_PIPELINE: usize = 256;
 
-/// The pause after each pipeline is the time that it took, multiplied by this.
+/// Round trip from which a node is distant. Its pipelines grow up to so many slots, because each costs a round trip.
+const DISTANT: Duration = Duration::from_millis(5);
+const MAX_SLOTS_PER_PIPELINE: usize = 4096;
+
+/// The pause after each pipeline is the time that it took, without the way to a distant node, multiplied by this.
 const PAUSE_FACTOR: u32 = 4;
 
 /// Migrating slots whose keys are counted on one node in one poll, at most. Each takes 0.2 µs of server time.
@@ -139,7 +143,7 @@ impl KeyCounter {
         let (sender, parts) = unbounded_channel();
         let mut task = JoinSet::new();
         let client = NodeClient::new(target.clone(), Arc::clone(&self.connector));
-        task.spawn(count_slots(client, slots, max_time, sender));
+        task.spawn(count_slots(client, slots, max_time, self.connector.timeout, sender));
         self.running = Some(RunningCount { target, started_at: now(), parts, _task: task });
     }
 
@@ -269,19 +273,27 @@ async fn count_slots(
     mut client: NodeClient,
     slots: Vec<u16>,
     max_time: Duration,
+    timeout: Duration,
     parts: UnboundedSender<PartResult>,
 ) {
     let started = Instant::now();
     // A single slot first: if the user lacks the right, the server logs every refused command.
-    let (first, rest) = slots.split_at(slots.len().min(1));
-    for slots in std::iter::once(first).chain(rest.chunks(SLOTS_PER_PIPELINE)) {
+    let (mut left, mut size, mut fastest) = (&slots[..], 1, Duration::MAX);
+    loop {
+        let slots = left.split_off(..size.min(left.len())).unwrap_or_default();
         let (sent, commands_before) = (Instant::now(), client.commands());
         let part = client.count_keys(slots).await.map(|count| (count, client.commands() - commands_before));
-        let is_over = part.is_err() || started.elapsed() > max_time;
+        let is_over = part.is_err() || left.is_empty() || started.elapsed() > max_time;
         if parts.send(part).is_err() || is_over {
             return;
         }
-        sleep(sent.elapsed() * PAUSE_FACTOR).await;
+        let took = sent.elapsed();
+        fastest = fastest.min(took);
+        let way = if fastest >= DISTANT { fastest } else { Duration::ZERO };
+        size = if took < (way * 2).min(timeout / 4) { size * 2 } else { size / 2 };
+        size = size.clamp(SLOTS_PER_PIPELINE, MAX_SLOTS_PER_PIPELINE);
+        // A larger pipeline can take further round trips, which are no work of the server.
+        sleep(took.saturating_sub(way * 2) * PAUSE_FACTOR).await;
     }
 }
 

@@ -212,3 +212,19 @@ fn unfinished_count_is_reported_after_its_time_limit() {
         assert_eq!(unknown_reason(&poller.poll().await), None);
     });
 }
+
+#[test]
+fn distant_node_is_counted_in_fewer_pipelines() {
+    let served = serve_empty_cluster();
+    served.node("m1").set_fault(Fault::Slow(Duration::from_millis(500)));
+    runtime().block_on(async {
+        let mut poller = poller(&served, FREQUENT_POLLS, History::default());
+        poller.poll().await;
+        served.node("m1").new_commands();
+        poller.count_all_keys(HOUR).await;
+    });
+    let commands = served.node("m1").new_commands();
+    let pipelines = commands.split(|command| !command.starts_with(COUNT)).map(<[_]>::len);
+    assert_eq!(pipelines.clone().sum::<usize>(), 5461);
+    assert!(pipelines.max() > Some(256));
+}
