@@ -619,7 +619,7 @@ groups:
       # Default limits: node_response_seconds 1s, node_response_critical_seconds 5s, slow_reply_seconds 50ms,
       # slow_replies_ratio 0.1, stalled_ratio 0.01.
       # Hold: 1m, unless checks.node_slow.hold is set.
-      # Metrics: rediscluster_node_response_seconds.
+      # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
       - alert: RedisClusterNodeSlow
         expr: |
           max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
@@ -977,7 +977,7 @@ groups:
       # Condition: rediscluster_check_firing{check="failover_traffic_missing"} is 1 when a shard gets far fewer commands after a
       # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
       # alert fires while this ratio stays below limits.failover_traffic_ratio (default 0.7). After a handover, the old primary must
-      # also still redirect clients, because a job may simply have ended.
+      # also still redirect clients, or have done so until it stopped. Otherwise a job may simply have ended.
       # The alert ends after an hour, unless the old primary still redirects clients.
       # Default limits: failover_traffic_ratio 0.7, failover_traffic_seconds 30s.
       # Hold: 3m, unless checks.failover_traffic_missing.hold is set.
@@ -1018,7 +1018,7 @@ groups:
       # - On one node, 5 % of the requests or 5 % of the scripts fail. rediscluster_node_requests_failed_total rises.
       # - On one node, half of the calls of a command fail, and that command worked before.
       # - Applications that could log in before are refused.
-      # - Clients do not follow the redirects of a node.
+      # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
       # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
       # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
       # ignored_error_codes [], ignored_error_commands [].
@@ -1472,7 +1472,7 @@ groups:
       # alert names the cause. node_slow reports repeated stalls, also shorter ones.
       # Default limits: node_response_seconds 1s, stall_recent_seconds 15m.
       # Hold: 0s, unless checks.node_stalled.hold is set.
-      # Metrics: rediscluster_node_response_seconds.
+      # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
       - alert: RedisClusterNodeStalled
         expr: |
           max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (

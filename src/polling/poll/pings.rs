@@ -1,6 +1,6 @@
 //! Sends PING to the owners of slots between the polls, to measure stalls that a poll would rarely meet.
 //!
-//! Waking the process costs more than a PING. So all clusters send at the same ticks, and replies are read only at the next tick.
+//! Waking the process costs more than a PING. So all clusters send at the same ticks, and replies are read together.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -16,12 +16,14 @@ use crate::system_clock::now;
 
 /// Microseconds between two ticks. They do not divide a second, so that a scheduled job does not always fall between two PINGs.
 const TICK: u64 = 230_000;
-/// For each so many owners in all clusters, a node without recent waits gets its PING one tick later.
-const NODES_PER_TICK: usize = 4;
-const MAX_TICKS_PER_PING: usize = 7;
+/// The most ticks between two PINGs to a node.
+const MAX_SPACING: usize = 7;
 /// Time after a long wait in which a node gets a PING at each tick, and the most nodes of a cluster that do.
 const WATCH_TIME: Duration = Duration::from_secs(300);
 const MAX_WATCHED: usize = 32;
+
+/// Time after which nearby nodes have replied. Reading then saves the next tick, and the caches of the processor are still warm.
+const FIRST_LOOK: Duration = Duration::from_millis(1);
 
 /// Number of nodes that get PINGs, in all clusters.
 static ALL_NODES: AtomicUsize = AtomicUsize::new(0);
@@ -68,32 +70,43 @@ async fn run(nodes: watch::Receiver<Vec<SharedConnection>>, may_have_proxy: bool
     loop {
         let time = now();
         let late = nodes.borrow().iter().filter(|node| node.lock().look_for_reply(time)).count();
-        let spacing = ALL_NODES.load(Relaxed).div_ceil(NODES_PER_TICK).clamp(1, MAX_TICKS_PER_PING) as u64;
-        let (tick, mut has_sent) = (time.0 / TICK, true);
-        if tick > last_tick {
-            has_sent = send_pings(&nodes.borrow(), tick / spacing > last_tick / spacing, time);
-            last_tick = tick;
+        let spacing = choose_spacing(ALL_NODES.load(Relaxed));
+        let tick = time.0 / TICK;
+        let are_all_due = tick / spacing > last_tick / spacing;
+        if tick > std::mem::replace(&mut last_tick, tick) {
+            send_pings(&nodes.borrow(), are_all_due, time);
             if late > 0 {
                 let table = SocketTable::read_since(MonotonicTime(tick * TICK)).await;
                 add_states(&nodes.borrow(), &table, may_have_proxy);
             }
         }
-        let next_tick = if has_sent { tick + 1 } else { (tick + 1).next_multiple_of(spacing) };
-        let rest = MonotonicTime(next_tick * TICK).duration_since(now());
-        sleep(if late > 0 { LOOK_INTERVAL } else { rest.max(LOOK_INTERVAL) }).await;
+        let is_calm = |node: &SharedConnection| !is_watched(node, time) && !node.lock().is_waiting();
+        let pause = if late > 0 {
+            LOOK_INTERVAL
+        } else if are_all_due && spacing > 1 {
+            FIRST_LOOK
+        } else {
+            let step = if nodes.borrow().iter().all(is_calm) { spacing } else { 1 };
+            MonotonicTime((tick + 1).next_multiple_of(step) * TICK).duration_since(now())
+        };
+        // Only a real pause lets the runtime ask the kernel for replies.
+        sleep(pause.max(FIRST_LOOK)).await;
     }
 }
 
-/// Sends PING to all nodes, or only to those that were late recently. Returns whether there is such a node.
-fn send_pings(nodes: &[SharedConnection], are_all_due: bool, now: MonotonicTime) -> bool {
-    let mut sent = 0;
-    for mut node in nodes.iter().map(SharedConnection::lock) {
-        if are_all_due || (sent < MAX_WATCHED && now.duration_since(node.waited_at) < WATCH_TIME) {
-            node.send_ping();
-            sent += 1;
-        }
-    }
-    sent > 0
+/// The ticks between two PINGs to a node without recent waits. In a large fleet, the PINGs then cost far less than the polls.
+fn choose_spacing(all_nodes: usize) -> u64 {
+    (all_nodes.saturating_sub(1) / 2).clamp(1, MAX_SPACING) as u64
+}
+
+fn is_watched(node: &SharedConnection, now: MonotonicTime) -> bool {
+    now.duration_since(node.lock().waited_at) < WATCH_TIME
+}
+
+/// Sends PING to all nodes, or only to those that were late recently.
+fn send_pings(nodes: &[SharedConnection], are_all_due: bool, now: MonotonicTime) {
+    let due = nodes.iter().filter(|node| are_all_due || is_watched(node, now));
+    due.take(if are_all_due { nodes.len() } else { MAX_WATCHED }).for_each(|node| node.lock().send_ping());
 }
 
 fn add_states(nodes: &[SharedConnection], table: &SocketTable, may_have_proxy: bool) {

@@ -61,6 +61,10 @@ impl IdleConnection {
         now.duration_since(wait.start) >= LATE
     }
 
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.wait.is_some()
+    }
+
     /// The state of a late request.
     pub(crate) fn find_state(&self, table: &SocketTable) -> Option<SocketState> {
         self.wait.filter(|wait| table.read_at.duration_since(wait.start) >= LATE)?;

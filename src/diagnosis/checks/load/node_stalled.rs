@@ -21,7 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     shares_steps_of: Some("node_saturated"),
     symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "stall_recent_seconds"],
-    metrics: &["node_response_seconds"],
+    metrics: &["node_response_seconds", "node_stalls_total"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
