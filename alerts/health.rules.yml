@@ -612,7 +612,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has four possible reasons:
-      # - A primary stalls again and again. rediscluster_node_stalls_total counts the stalls, and node_stalled has their fixes.
+      # - A primary stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and node_stalled
+      #   has their fixes.
       # - Many replies are much slower than usual for this node.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.

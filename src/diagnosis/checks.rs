@@ -187,7 +187,9 @@ mod tests {
         for check in
             CHECKS.into_iter().filter(|check| check.sources != framework::source::REPLICATION_OFFSETS)
         {
-            if let Some(other) = check.shares_steps_of.and_then(find_check) {
+            if let Some(other) =
+                check.shares_steps_of.and_then(find_check).filter(|it| it.extra_query.is_some())
+            {
                 assert_eq!(check.extra_query, other.extra_query, "{}", check.code);
             }
         }

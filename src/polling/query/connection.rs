@@ -150,7 +150,7 @@ impl Connection {
             match &buffer[..size.unwrap_or(0)] {
                 b"+PONG\r\n" => self.ping = PingState::Ready,
                 [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
-                part @ [_, ..] if !part.contains(&b'\n') => {}
+                part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
                 _ => (self.ping, self.is_broken) = (PingState::Refused, true),
             }
         }

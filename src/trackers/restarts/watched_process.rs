@@ -33,7 +33,7 @@ const MIN_GROWTH: u64 = 10_000_000;
 const MIN_GROWTH_SHARE: f64 = 0.1;
 
 /// A server does not show the limit of its container. That is hardly below this share of `maxmemory`, or else below so many bytes.
-const MIN_LIMIT_SHARE: f64 = 0.25;
+const MIN_LIMIT_SHARE: f64 = 0.2;
 const MIN_LIMIT: f64 = 50e6;
 
 /// Share of the memory of its host from which a process is likely to be killed.

@@ -14,6 +14,7 @@ use redis_cluster_exporter::model::new_connections::ConnectionProbe;
 use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
 use redis_cluster_exporter::model::reply::Reply;
 use redis_cluster_exporter::model::service::Service;
+use redis_cluster_exporter::parse::parse_slow_log;
 use redis_cluster_exporter::poll_result::PollResult;
 
 use crate::common::scenario::Analyzer;
@@ -102,6 +103,13 @@ fn add_probe(snapshot: &mut NodeSnapshot) {
 /// Adds what takes many more polls.
 fn add_long_history(result: &mut PollResult) {
     let [new, old] = [0, 1].map(|index| &result.view.members[index]);
+    let slow_log = Reply::Array(vec![Reply::Array(vec![
+        Reply::Int(1),
+        Reply::Int(1),
+        Reply::Int(20_000),
+        Reply::Array(Vec::new()),
+    ])]);
+    result.history.loads[0].slow_log = parse_slow_log(&slow_log, None).map(|entries| Ok(entries.into()));
     result.history.failover_traffic.push(FailoverTraffic {
         promoted_at: START,
         new_primary: new.id,

@@ -4,8 +4,10 @@ use super::assert_no_problems;
 use super::evaluate::{assert_sums, assert_values, find_query, series};
 use super::file::{Dashboard, all_dashboards, text};
 
-/// Limits, counts of events, and the one graph of averages.
-const WITHOUT_PEAKS: [&str; 8] = [
+/// Limits, counts of events, and the graphs of averages.
+const WITHOUT_PEAKS: [&str; 10] = [
+    "cluster: Response time and stalls B",
+    "node: Response time and stalls B",
     "cluster: Gossip messages by node B",
     "cluster: Gossip messages by node C",
     "cluster: Failovers and topology changes A",

@@ -308,6 +308,9 @@ fn series(samples: &Samples, small: bool) -> Series {
     };
     let of_cluster =
         samples.iter().filter(|(name, labels, _)| tells(name) && (small || !in_turn(name, labels)));
+    // A node that has hung had a stall, whose finding outlasts the fault.
+    let of_cluster = of_cluster
+        .filter(|(name, labels, _)| *name != "rediscluster_finding" || labels["check"] != "node_stalled");
     of_cluster.map(|(name, labels, _)| (name.to_owned(), labels.clone())).collect()
 }
 

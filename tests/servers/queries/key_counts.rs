@@ -190,7 +190,7 @@ fn refused_count_is_not_repeated() {
 #[test]
 fn unfinished_count_is_reported_after_its_time_limit() {
     let served = serve_empty_cluster();
-    served.node("m1").set_fault(Fault::Slow(Duration::from_millis(200)));
+    served.node("m1").set_fault(Fault::Slow(Duration::from_millis(800)));
     runtime().block_on(async {
         let mut poller = poller(&served, FREQUENT_POLLS, History::default());
         poller.poll().await;

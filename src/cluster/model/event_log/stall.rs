@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::NodeId;
 use crate::model::command_kinds::format_command;
@@ -23,6 +23,7 @@ pub enum StallCause {
     /// The removal of expired keys.
     Expiry,
     /// The eviction of keys.
+    #[serde(skip)]
     Eviction,
     /// The server was blocked, and does not show by what.
     Unknown,
@@ -41,31 +42,40 @@ impl StallCause {
     }
 }
 
-/// A cause in a state file. Version 0.7.0 discards a file with a cause that it lacks, so eviction has a field of its own.
+/// A stall in a state file. Version 0.7.0 discards a file with a cause that it lacks, so eviction has a field of its own.
 #[derive(Serialize, Deserialize)]
-struct StoredCause {
+struct StoredStall {
+    node: NodeId,
+    label: Arc<str>,
     cause: StallCause,
+    seconds: f64,
+    after: MonotonicTime,
+    before: MonotonicTime,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_eviction: bool,
 }
 
-fn store_cause<S: Serializer>(cause: &StallCause, to: S) -> Result<S::Ok, S::Error> {
-    let is_eviction = *cause == StallCause::Eviction;
-    StoredCause { cause: if is_eviction { StallCause::Unknown } else { cause.clone() }, is_eviction }
-        .serialize(to)
+impl From<Stall> for StoredStall {
+    fn from(Stall { node, label, cause, seconds, after, before }: Stall) -> Self {
+        let is_eviction = cause == StallCause::Eviction;
+        let cause = if is_eviction { StallCause::Unknown } else { cause };
+        Self { node, label, cause, seconds, after, before, is_eviction }
+    }
 }
 
-fn restore_cause<'de, D: Deserializer<'de>>(from: D) -> Result<StallCause, D::Error> {
-    let stored = StoredCause::deserialize(from)?;
-    Ok(if stored.is_eviction { StallCause::Eviction } else { stored.cause })
+impl From<StoredStall> for Stall {
+    fn from(StoredStall { node, label, cause, seconds, after, before, is_eviction }: StoredStall) -> Self {
+        let cause = if is_eviction { StallCause::Eviction } else { cause };
+        Self { node, label, cause, seconds, after, before }
+    }
 }
 
 /// A stall of one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "StoredStall", into = "StoredStall")]
 pub struct Stall {
     pub node: NodeId,
     pub label: Arc<str>,
-    #[serde(flatten, serialize_with = "store_cause", deserialize_with = "restore_cause")]
     pub cause: StallCause,
     pub seconds: f64,
     /// The times between which it happened.

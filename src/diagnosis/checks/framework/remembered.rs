@@ -9,7 +9,7 @@ use crate::model::time::MonotonicTime;
 use crate::trackers::counter_rates::Counter;
 use crate::trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
 use crate::trackers::failover::FailedHandovers;
-use crate::trackers::node_states::{KeyCopies, Work};
+use crate::trackers::node_states::{Contents, KeyCopies, Work};
 use crate::trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -234,6 +234,14 @@ pub(in crate::checks) fn last_zone<'a>(context: &Context<'a>, node: &'a Member) 
 /// The `used_memory` of a primary before it has grown suddenly.
 pub(in crate::checks) fn memory_before_surge(context: &Context<'_>, id: NodeId) -> Remembered<u64> {
     Remembered::new(context.history.times.memory_before_surge.get(&id).copied(), context.view.polled_at)
+}
+
+/// What a primary held before its memory last grew.
+pub(in crate::checks) fn memory_before_growth<'a>(
+    context: &Context<'a>,
+    id: NodeId,
+) -> Remembered<&'a Contents> {
+    remember(context, context.history.times.memory_before_growth.get(&id).map(|it| (it, it.at)))
 }
 
 /// The requests for a handover that a primary has received in the last ten minutes, and that have changed no role.

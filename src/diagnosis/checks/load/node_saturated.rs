@@ -14,6 +14,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
     evaluate: |context| evaluate_saturation(context, |_, _| true),
+    // For `node_slow`, which needs the steps of both.
+    shares_steps_of: Some("node_stalled"),
     sources: SOURCES,
     extra_query: Some(ExtraQuery::HotSlots),
     symptom: Symptom::Slowness,

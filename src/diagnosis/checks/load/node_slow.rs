@@ -28,7 +28,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Slow node: clients wait for its replies.",
     evaluate: evaluate,
-    shares_steps_of: Some("node_stalled"),
+    shares_steps_of: Some("node_saturated"),
     min_clear_time: minutes(5),
     extra_query: Some(ExtraQuery::HotSlots),
     hurts_clients: true,

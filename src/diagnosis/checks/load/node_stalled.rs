@@ -18,7 +18,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CommandStats)],
     expires: true,
-    shares_steps_of: Some("node_saturated"),
     symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "stall_recent_seconds"],
     metrics: &["node_response_seconds", "node_stalls_total"],

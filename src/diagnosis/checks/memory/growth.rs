@@ -1,13 +1,14 @@
 //! Says what grows in the memory of a primary: buffers, the number of keys, the keys without a TTL, or the size of the keys.
 
+use crate::checks::framework::remembered::memory_before_growth;
 use crate::checks::prelude::*;
 use crate::model::formats::format_with_commas;
 use crate::trackers::node_states::Contents;
 
 /// Adds what explains at least half of the last growth. Against ever more small keys, it does not help to find the largest.
 pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
-    let before = context.history.times.memory_before_growth.get(&node.member.id);
-    let Some((before, now)) = before.zip(Contents::from_node(node)) else { return finding };
+    let Seen { value: before, .. } = memory_before_growth(context, node.member.id) else { return finding };
+    let Some(now) = Contents::from_node(node) else { return finding };
     let half = (now.size - before.size) / 2.0;
     let growth = |get: fn(&Contents) -> u64| get(&now).saturating_sub(get(before)) as f64;
     let compare = |get: fn(&Contents) -> u64, format: fn(u64) -> String| {

@@ -125,7 +125,10 @@ impl OwnerActivity {
         waited: Duration,
         max_response: f64,
     ) -> Option<MonotonicTime> {
-        for wait in snapshot.pings.waits.iter().filter(|wait| wait.delivery != Delivery::Unknown) {
+        // An earlier stall proves nothing about a late query.
+        let is_in_time = snapshot.info.is_ok() && waited.as_secs_f64() <= max_response;
+        let waits = snapshot.pings.waits.iter().filter(|wait| is_in_time || wait.end > snapshot.queried_at);
+        for wait in waits.filter(|wait| wait.delivery != Delivery::Unknown) {
             self.silence.acknowledged += wait.seconds();
             self.silence.has_reached_host |= wait.delivery == Delivery::ToHost;
         }
@@ -136,7 +139,7 @@ impl OwnerActivity {
         };
         let Silence { missed, was_blind, acknowledged, has_reached_host } = std::mem::take(&mut self.silence);
         let silence = missed.map(|(first, last)| last.seconds_since(first));
-        let is_late = silence.is_some() || waited.as_secs_f64() > max_response;
+        let is_late = silence.is_some() || !is_in_time;
         let own =
             snapshot.exporter_connections * WAKE_UPS_PER_CONNECTION + snapshot.pings.sent * WAKE_UPS_PER_PING;
         let replied_at = snapshot.queried_at.plus(waited);
