@@ -7,7 +7,7 @@ use super::busy_time::{CommandReading, Counter};
 use super::facts::{Activity, TimeUse};
 use crate::counters::Span;
 use crate::model::event_log::stall::{CLIENT_PAUSE, StallCause};
-use crate::model::node_snapshot::pings::Wait;
+use crate::model::node_snapshot::pings::{SHORTEST_STALL, Wait};
 use crate::model::time::MonotonicTime;
 
 /// Seconds from which a wait has ended with a later poll, and so may be much longer than its stall.
@@ -23,6 +23,8 @@ pub(super) struct Period<'a> {
     pub(super) has_aof: bool,
     /// Seconds of the shortest stall.
     pub(super) shortest: f64,
+    /// Those of the shortest that is reported alone.
+    pub(super) shortest_alone: f64,
 }
 
 /// Something that may have blocked the node.
@@ -34,6 +36,22 @@ struct Work {
     piece: Option<f64>,
     /// Decides between two kinds of work that contain each other.
     weight: f64,
+}
+
+impl Work {
+    fn new(cause: StallCause, seconds: f64, usual: f64, piece: Option<f64>) -> Self {
+        let seconds = if piece.is_some() { seconds } else { (seconds - usual).max(0.0) };
+        Self { cause, seconds, piece, weight: 1.0 }
+    }
+}
+
+fn measure_piece(seconds: f64, count: f64, shortest: f64) -> Option<f64> {
+    Some(seconds / count).filter(|piece| count > 0.0 && *piece >= shortest)
+}
+
+/// The time of a module's command can be that of its own threads, so it proves no stall.
+pub(super) fn is_of_module(command: &str) -> bool {
+    command.contains('.')
 }
 
 impl Period<'_> {
@@ -50,16 +68,13 @@ impl Period<'_> {
         for wait in waits {
             let waited = wait.seconds();
             let needed = waited * if waited < INEXACT_WAIT { 0.75 } else { 0.5 };
-            // Forks in a row are counted below, one by one.
-            if main.is_some_and(|it| {
-                it.cause == StallCause::Fork && it.piece.is_some_and(|piece| piece < needed)
-            }) && left >= needed
-            {
+            let work = main.filter(|_| left >= needed);
+            // Several shorter stalls do not prove that a long wait was one. They are counted below, and forks always are.
+            let has_pieces = work.and_then(|it| it.piece).is_some_and(|piece| piece < needed);
+            if has_pieces && (!is_confirmed || work.is_some_and(|it| it.cause == StallCause::Fork)) {
                 continue;
             }
-            // Several shorter stalls do not prove that a long wait was one.
-            let main = main.filter(|work| is_confirmed || work.piece.is_none_or(|piece| piece >= needed));
-            if let Some(work) = main.filter(|_| left >= needed) {
+            if let Some(work) = work {
                 let seconds = self.measure_stall(wait, work, work.seconds / waits.len() as f64);
                 (left, explained) = (left - waited, explained + seconds);
                 stalls.push((work.cause.clone(), seconds, wait.end));
@@ -68,7 +83,9 @@ impl Period<'_> {
             }
         }
         if let Some(Work { cause, seconds, piece: Some(piece), .. }) = main {
-            let count = ((seconds - explained) / piece).round().min((self.span.seconds / piece).ceil());
+            let count = ((seconds - explained) / piece)
+                .round()
+                .min((self.span.seconds / piece.max(SHORTEST_STALL)).ceil());
             stalls.extend(std::iter::repeat_n((cause.clone(), *piece, self.now.reading.at), count as usize));
         }
         stalls
@@ -89,35 +106,27 @@ impl Period<'_> {
 
     fn list_work(&self, has_waited: bool) -> Vec<Work> {
         let mut all = Vec::new();
-        let mut add = |cause: &dyn Fn() -> StallCause, seconds: f64, count: f64, usual: f64, weight| {
-            let piece = Some(seconds / count).filter(|piece| count > 0.0 && *piece >= self.shortest);
-            if piece.is_some() || has_waited {
-                let seconds = if piece.is_some() { seconds } else { (seconds - usual).max(0.0) };
-                all.push(Work { cause: cause(), seconds, piece, weight });
-            }
-        };
         for calls in self.now.list_calls_since(self.last, self.span) {
-            let calm = self.calm.filter(|_| has_waited).and_then(|time| time.find_command(calls.name));
-            let usual = calm.map_or(0.0, |it| it.seconds_per_call() * calls.count);
-            // The time of a module's command can be that of its own threads.
-            if has_waited || (calls.seconds >= self.shortest && !calls.name.contains('.')) {
+            let piece = measure_piece(calls.seconds, calls.count, self.shortest)
+                .filter(|_| !is_of_module(calls.name));
+            if has_waited || piece.is_some() {
+                let calm = self.calm.and_then(|time| time.find_command(calls.name));
+                let usual = calm.map_or(0.0, |it| it.seconds_per_call() * calls.count);
+                let work = Work::new(StallCause::Command((**calls.name).into()), calls.seconds, usual, piece);
                 // The command inside a script says more than the script.
-                let weight = if calls.name.is_script() { 0.5 } else { 1.0 };
-                add(
-                    &|| StallCause::Command((**calls.name).into()),
-                    calls.seconds,
-                    calls.count,
-                    usual,
-                    weight,
-                );
+                all.push(Work { weight: if calls.name.is_script() { 0.5 } else { 1.0 }, ..work });
             }
         }
-        // BGSAVE and PSYNC have the fork in their own time.
         let forks = self.growth(Counter::Forks);
-        add(&|| StallCause::Fork, forks * self.now.fork_seconds, forks, 0.0, 2.0);
+        let seconds = forks * self.now.fork_seconds;
+        let fork = Work::new(StallCause::Fork, seconds, 0.0, measure_piece(seconds, forks, self.shortest));
         let usual = self.calm.map_or(0.0, |time| time.share_of(Activity::Expiry) * self.span.seconds);
-        let expiry = self.growth(Counter::ExpiryMillis) / 1e3;
-        add(&|| StallCause::Expiry, expiry, self.growth(Counter::ExpiredKeys), usual, 1.0);
+        let seconds = self.growth(Counter::ExpiryMillis) / 1e3;
+        // The search for expired keys takes some time, even if it finds only one.
+        let piece = measure_piece(seconds, self.growth(Counter::ExpiredKeys), self.shortest_alone);
+        // BGSAVE and PSYNC have the fork in their own time.
+        let others = [Work { weight: 2.0, ..fork }, Work::new(StallCause::Expiry, seconds, usual, piece)];
+        all.extend(others.into_iter().filter(|work| has_waited || work.piece.is_some()));
         all
     }
 

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::background_flush::has_run_in_background;
 use super::facts::NodeLoad;
+use super::stall_causes::is_of_module;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
@@ -140,7 +141,10 @@ impl RecentStalls {
             return;
         };
         for entry in entries.iter().rev().filter(|entry| entry.seconds >= find_shortest_stall(limits)) {
-            let Some(name) = entry.name.clone().filter(|name| &**name != "exec") else { continue };
+            let Some(name) = entry.name.clone().filter(|name| &**name != "exec" && !is_of_module(name))
+            else {
+                continue;
+            };
             let age = snapshot.server_time(view.wall_clock).seconds_since(entry.ended_at).max(0.0);
             if age + entry.seconds >= limits.stall_recent_seconds
                 || has_run_in_background(snapshot, &name, entry.seconds)

@@ -159,7 +159,15 @@ impl Process {
         };
         let (calm, shortest) = (self.calm_use.as_deref(), find_shortest_stall(limits));
         let has_aof = !waits.all.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
-        let period = Period { now: &now, last: &last, span, calm, has_aof, shortest };
+        let period = Period {
+            now: &now,
+            last: &last,
+            span,
+            calm,
+            has_aof,
+            shortest,
+            shortest_alone: limits.node_response_seconds,
+        };
         let mut stalls = Vec::new();
         for (cause, seconds, before) in period.find_stalls(&waits.all, waits.is_confirmed) {
             let label = Arc::clone(&member.label);

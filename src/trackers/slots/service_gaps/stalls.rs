@@ -28,9 +28,9 @@ const MAX_USUAL: usize = 6;
 /// Wake-ups that must be missing. One or two are a matter of timing.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
 /// Wake-ups that a probe causes: its connection, its login, its PING and its end.
-const WAKE_UPS_PER_CONNECTION: u64 = 4;
+const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
 /// Wake-ups for each PING between polls. The other exporter of a pair sends as many, and may share the broken path.
-const WAKE_UPS_PER_PING: u64 = 2;
+const WAKE_UPS_PER_PING: f64 = 2.0;
 /// Time in which a new entry of the slow log was written: its length is read only by slow polls.
 const SLOW_LOG_DELAY: Duration = Duration::from_secs(60);
 
@@ -68,8 +68,8 @@ struct Silence {
 
 #[derive(Clone, Debug, Default)]
 struct OwnerActivity {
-    /// Its counters, with the wake-ups that exporters have caused.
-    readings: Readings<(Activity, u64)>,
+    /// Its counters, with the connections and the PINGs of this exporter.
+    readings: Readings<(Activity, [u64; 2])>,
     /// When it wrote its last reply.
     replied_at: Option<MonotonicTime>,
     silence: Silence,
@@ -140,8 +140,7 @@ impl OwnerActivity {
         let Silence { missed, was_blind, acknowledged, has_reached_host } = std::mem::take(&mut self.silence);
         let silence = missed.map(|(first, last)| last.seconds_since(first));
         let is_late = silence.is_some() || !is_in_time;
-        let own =
-            snapshot.exporter_connections * WAKE_UPS_PER_CONNECTION + snapshot.pings.sent * WAKE_UPS_PER_PING;
+        let own = [snapshot.exporter_connections, snapshot.pings.sent];
         let replied_at = snapshot.queried_at.plus(waited);
         let is_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
         let step = self.readings.add(snapshot, replied_at, (now, own), Window::PREVIOUS);
@@ -154,7 +153,8 @@ impl OwnerActivity {
             span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
         let (growth, seconds) = (Activity { busy, wake_ups }, span.seconds);
         // A delay on the exporter's path holds up its probes and PINGs, too, so their wake-ups must not be missed then.
-        let wake_ups = (wake_ups - count_growth(own, earlier_own) as f64).max(0.0);
+        let [connections, pings] = [0, 1].map(|it| count_growth(own[it], earlier_own[it]) as f64);
+        let wake_ups = (wake_ups - pings * WAKE_UPS_PER_PING).max(0.0);
         if is_late || acknowledged > 0.0 {
             // The queries that never arrived are missing wake-ups, too. So the counters must explain the whole silence.
             let of_polls = waited.as_secs_f64().max(max_response).max(silence.unwrap_or(0.0));
@@ -167,6 +167,7 @@ impl OwnerActivity {
             return is_stall.then_some(before_at);
         }
         if seconds > 0.0 {
+            let wake_ups = (wake_ups - connections * WAKE_UPS_PER_CONNECTION).max(0.0);
             self.usual.push_back(Activity { busy: growth.busy / seconds, wake_ups: wake_ups / seconds });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
         }

@@ -168,6 +168,19 @@ fn slow_log_shows_a_stall_that_no_poll_has_met() {
 }
 
 #[test]
+fn threads_of_a_module_and_the_search_for_expired_keys_are_no_stalls() {
+    let mut workload = Workload::new();
+    let work = [
+        Calls("ft.search", 0.2, 0.6),
+        Counter("expire_cycle_cpu_milliseconds", 60.0),
+        Counter("expired_keys", 0.2),
+    ];
+    let last = workload.poll(&work, 1);
+    add_slow_log(&mut workload, &last, "ft.search", 3_000_000);
+    assert_eq!(workload.poll(&USUAL, 1).0.history.loads[0].stall_totals, Some((0, 0.0)));
+}
+
+#[test]
 fn lazy_freeing_is_not_asked_for_where_it_is_on() {
     let mut workload = Workload::new();
     workload.cluster = workload.cluster.clone().setting("m1", "lazyfree-lazy-expire", "yes");
