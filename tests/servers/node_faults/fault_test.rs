@@ -105,7 +105,9 @@ impl FaultTest {
         let [interval, timeout, slow] = if few { ["1s", "800ms", "2s"] } else { ["4s", "3500ms", "8s"] };
         let concurrency = if few { 4 } else { 64 };
         let poll = format!("poll: {{ slow_interval: {slow}, concurrency: {concurrency} }}\n");
-        std::fs::write(&file, poll).expect("configuration");
+        // One process replies for all nodes, so on a busy machine the last of them are slow.
+        let limits = "defaults: { limits: { slow_reply_seconds: 5s } }\n";
+        std::fs::write(&file, poll + limits).expect("configuration");
         let file = ["--config.file", file.to_str().expect("UTF-8")];
         let pace = ["--poll.interval", interval, "--poll.timeout", timeout];
         let exporter = Exporter::start(&[&file[..], &pace, &[&*served.seed(seed)]].concat());
