@@ -34,8 +34,7 @@ pub struct NodeSnapshot {
     pub target: Target,
     /// When the pipeline was sent.
     pub queried_at: MonotonicTime,
-    /// Time to the first byte of the first reply (PING, first in the pipeline) on an open connection; `None` without a
-    /// reply.
+    /// Time to the first byte of the first reply (PING, first in the pipeline) on an open connection; `None` without a reply.
     pub response_time: Option<Duration>,
     /// Time to the last reply.
     pub duration: Duration,

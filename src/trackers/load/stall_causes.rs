@@ -113,7 +113,7 @@ impl Period<'_> {
                 let calm = self.calm.and_then(|time| time.find_command(calls.name));
                 let usual = calm.map_or(0.0, |it| it.seconds_per_call() * calls.count);
                 let work = Work::new(StallCause::Command((**calls.name).into()), calls.seconds, usual, piece);
-                // The command inside a script says more than the script.
+                // The command inside a script is the more exact cause.
                 all.push(Work { weight: if calls.name.is_script() { 0.5 } else { 1.0 }, ..work });
             }
         }
