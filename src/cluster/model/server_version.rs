@@ -30,6 +30,8 @@ pub enum Feature {
     HiddenForeignKeys,
     /// `cluster-slot-stats-enabled` names what is measured. Its value `yes` includes memory.
     KindsOfSlotStats,
+    /// When a primary loses a slot, its replicas delete the keys of that slot, too.
+    ReplicatedSlotLoss,
 }
 
 impl Feature {
@@ -39,7 +41,9 @@ impl Feature {
             Self::SeveralSettings | Self::ExpiryTimes | Self::SlotRanges | Self::ShardedChannels => {
                 (Some((7, 0)), Some((7, 2)))
             }
-            Self::ShardIds | Self::PortForEachProtocol => (Some((7, 2)), Some((7, 2))),
+            Self::ShardIds | Self::PortForEachProtocol | Self::ReplicatedSlotLoss => {
+                (Some((7, 2)), Some((7, 2)))
+            }
             Self::LightPublishMessages => (None, Some((8, 0))),
             Self::HiddenForeignKeys => (Some((8, 4)), None),
             Self::KindsOfSlotStats => (Some((8, 6)), None),

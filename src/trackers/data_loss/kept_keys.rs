@@ -10,6 +10,7 @@ use super::orphaned_keys::OrphanedKeys;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::KeyCount;
+use crate::model::server_version::Feature;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
@@ -68,7 +69,8 @@ impl KeptKeyTracker {
             }
             // The keys of a primary are counted anyway.
             counted.take_if(|counted| member.is_primary() && (counted.keys == 0 || counted.is_served));
-            if fewest > counted.as_ref().map_or(0, |counted| counted.keys.max(counted.surplus)) {
+            let explained = counted.as_ref().map_or(0, |counted| counted.keys.max(counted.surplus));
+            if fewest > explained && may_keep_lost_keys(view, member) {
                 to_count.insert(member.id);
                 kept.insert(member.id, KeptKeys::Uncounted);
             }
@@ -168,6 +170,12 @@ fn bound_surplus(view: &ClusterView, replica: &Member) -> Option<(u64, u64)> {
     let lag = primary.replication()?.offset?.abs_diff(replica.replication()?.offset?) / MIN_BYTES_PER_KEY;
     let (own, keys) = (primary.keys()?, replica.keys()?);
     Some((keys.saturating_sub(own).saturating_sub(lag), keys.saturating_add(lag).saturating_sub(own)))
+}
+
+/// With a newer primary, the surplus keys of a replica are ones that clients did not find before their slots moved, either.
+fn may_keep_lost_keys(view: &ClusterView, replica: &Member) -> bool {
+    let info = view.primary_of(replica).and_then(Member::info);
+    info.and_then(|info| Feature::ReplicatedSlotLoss.is_in(info)) != Some(true)
 }
 
 fn find_count(member: &Member) -> Option<&KeyCount> {

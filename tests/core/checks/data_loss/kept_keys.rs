@@ -13,7 +13,8 @@ const CODE: &str = "orphaned_keys";
 /// The slot 6000 belongs to `m2`, which has run so many `RESTORE` commands. `r1` has 1000 keys more than its primary.
 fn restored(keys: u64) -> Cluster {
     let calls = format!("calls={keys},usec=9,rejected_calls=0,failed_calls=0");
-    with_keys(with_keys(healthy(), &["m1"], 200), &["r1"], 1200).info("m2", "cmdstat_restore", &calls)
+    let cluster = healthy().info("m1", "redis_version", "7.0.15").info("m2", "cmdstat_restore", &calls);
+    with_keys(with_keys(cluster, &["m1"], 200), &["r1"], 1200)
 }
 
 /// Polls with counts of the keys that the replica and the owner have in the slot.
@@ -64,4 +65,12 @@ fn lost_keys_on_a_replica_are_reported_until_they_are_served() {
 fn replica_that_lags_behind_deletions_is_not_counted() {
     let cluster = restored(0).offset("m1", 1_030_000);
     assert!(!PollSequence::default().poll(&cluster).0.history.nodes_to_count.contains(&cluster.id("r1")));
+}
+
+#[test]
+fn surplus_keys_of_a_replica_are_no_lost_keys_if_its_primary_replicates_their_deletion() {
+    for (field, version) in [("redis_version", "7.2.6"), ("valkey_version", "9.1.2")] {
+        let (mut polls, cluster) = (PollSequence::default(), restored(0).info("m1", field, version));
+        assert!(!polls.poll(&cluster).0.history.nodes_to_count.contains(&cluster.id("r1")), "{version}");
+    }
 }
