@@ -243,6 +243,18 @@ impl Cluster {
         value.parse().unwrap_or_else(|e| panic!("{key}:{value} of {address}: {e}"))
     }
 
+    /// The client id of the exporter's oldest connection to each node. It opens further ones at any time, as for a slow log.
+    pub fn list_poll_connections(&self) -> Vec<u64> {
+        let mut oldest = Vec::new();
+        for node in self.nodes() {
+            let clients = self.cli(node, &["CLIENT", "LIST"]);
+            let own = clients.lines().filter(|line| line.contains(" name=redis-cluster-exporter "));
+            let ids = own.filter_map(|line| line.strip_prefix("id=")?.split(' ').next()?.parse::<u64>().ok());
+            oldest.push(ids.min().expect("the exporter is connected"));
+        }
+        oldest
+    }
+
     /// The columns of the node's own line in its `CLUSTER NODES`.
     pub fn myself(&self, address: &str) -> Vec<String> {
         let nodes = self.cli(address, &["CLUSTER", "NODES"]);

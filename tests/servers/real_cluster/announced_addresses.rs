@@ -128,7 +128,7 @@ fn assert_found_through(cluster: &Cluster, relay: &Relay) {
     await_that(&format!("no connection uses {} any more", relay.address), || relay.open() == 0);
     // Also one through the relay.
     let before = exporter.settled(7);
-    let taken = relay.taken();
+    let (taken, connections) = (relay.taken(), cluster.list_poll_connections());
     exporter.fresh();
     let samples = exporter.fresh();
     assert_eq!(relay.taken(), taken, "the relay was used again");
@@ -140,8 +140,7 @@ fn assert_found_through(cluster: &Cluster, relay: &Relay) {
             assert_eq!(samples.value("rediscluster_node_up", &[("redis_node", node)]), 1.0);
         }
     }
-    let connects = |s: &crate::common::samples::Samples| s.value("rediscluster_exporter_connects_total", &[]);
-    assert_eq!(connects(&samples), connects(&before));
+    assert_eq!(cluster.list_poll_connections(), connections);
 }
 
 #[test]

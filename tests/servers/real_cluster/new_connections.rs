@@ -131,7 +131,8 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
         &format!("tls: {{ca_file: {ca}}}, limits: {{certificate_remaining_seconds: 36500d}}"),
     );
     let exporter = Exporter::with_file(&config);
-    let connects = exporter.settled(6).sum("rediscluster_exporter_connects_total", &[]);
+    exporter.settled(6);
+    let connections = cluster.list_poll_connections();
     let node = cluster.primary(0);
     await_findings(
         &exporter,
@@ -155,11 +156,7 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
     authority.issue("node", "127.0.0.1");
     set(&cluster, node, "tls-cert-file", &certificate);
     await_findings(&exporter, "connections_refused", &[]);
-    assert_eq!(
-        exporter.scrape().sum("rediscluster_exporter_connects_total", &[]),
-        connects,
-        "the old connections stay"
-    );
+    assert_eq!(cluster.list_poll_connections(), connections, "the old connections stay");
 
     if !cluster.cli(node, &["CLUSTER", "MYSHARDID"]).starts_with("ERR") {
         return skip("only servers before 7.2 announce port 0");

@@ -134,7 +134,7 @@ fn changed_password_is_used_for_new_connections() {
     };
     assert_eq!(errors(&after), errors(&before), "{}", exporter.log());
     let connects = |s: &Samples| s.value("rediscluster_exporter_connects_total", &[]);
-    assert_eq!(connects(&after) - connects(&before), 3.0);
+    assert!(connects(&after) - connects(&before) >= 3.0, "each node has a new connection");
     for text in [exporter.log(), exporter.text()] {
         assert!(!text.contains("-secret"), "a password is disclosed:\n{text}");
     }
