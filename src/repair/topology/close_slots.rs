@@ -160,8 +160,8 @@ async fn move_slots(
             let mut rest = &keys[..];
             while !rest.is_empty() {
                 let batch = migration.choose_batch(rest, doubles);
-                move_batch(session, &mut migration, batch, doubles.contains(&batch[0].0)).await?;
-                replicas.require_copies(session).await?;
+                move_batch(session, &mut migration, &mut replicas, batch, doubles.contains(&batch[0].0))
+                    .await?;
                 (rest, moved) = (&rest[batch.len()..], moved + batch.len());
                 progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
@@ -189,6 +189,7 @@ async fn move_slots(
 async fn move_batch(
     session: &mut Session,
     migration: &mut Migration,
+    replicas: &mut Replicas,
     keys: &[(Key, u64)],
     replaces: bool,
 ) -> Result<()> {
@@ -199,7 +200,13 @@ async fn move_batch(
             Err(error) => return Err(error),
         }
     }
-    migration.move_batch(keys, replaces).await.map_err(|error| explain(error, migration))
+    // A restore of the backup overwrites no old value. So the replicas must have the new one while the owner still does.
+    let passes: &[&[&str]] = if replaces { &[&["COPY", "REPLACE"], &["REPLACE"]] } else { &[&[]] };
+    for options in passes {
+        migration.send_batch(keys, options).await.map_err(|error| explain(error, migration))?;
+        replicas.require_copies(session).await?;
+    }
+    Ok(())
 }
 
 fn explain(error: RepairError, migration: &Migration) -> RepairError {

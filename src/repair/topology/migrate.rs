@@ -121,15 +121,15 @@ impl Migration {
         usual
     }
 
-    /// Moves keys. With `replaces`, they overwrite those of the target.
-    pub(super) async fn move_batch(&mut self, keys: &[(Key, u64)], replaces: bool) -> Result<()> {
+    /// Sends `MIGRATE` for these keys, with options such as `REPLACE`.
+    pub(super) async fn send_batch(&mut self, keys: &[(Key, u64)], options: &[&str]) -> Result<()> {
         let usual = self.allow_time(keys);
         let [port, database, timeout] =
             [self.address.port.into(), self.database.into(), self.timeout.as_millis()]
                 .map(|number: u128| number.to_string());
         let mut words =
             Vec::from(["MIGRATE", &self.address.host, &port, "", &database, &timeout].map(str::as_bytes));
-        words.extend(replaces.then_some(&b"REPLACE"[..]));
+        words.extend(options.iter().map(|option| option.as_bytes()));
         words.extend(
             self.login
                 .iter()

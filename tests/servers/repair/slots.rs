@@ -105,6 +105,29 @@ fn nodes_without_their_tables_get_their_slots_and_meet() {
 }
 
 #[test]
+fn doubled_key_stays_with_its_owner_while_a_replica_of_the_target_has_the_old_value() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let (owner, target, replica) = (cluster.primary(0), cluster.primary(1), cluster.replica(1));
+    // The replica must lack nothing before the first key moves.
+    set(&cluster, target, "repl-ping-replica-period", "3600");
+    write_keys(&cluster, owner, "b", "", 1);
+    mark(&cluster, target, "IMPORTING", owner);
+    let port = setting(&cluster, target, "port");
+    assert_eq!(cluster.cli(owner, &["MIGRATE", "127.0.0.1", &port, "{b}1", "0", "5000", "COPY"]), "OK");
+    assert_eq!(cluster.cli(owner, &["SET", "{b}1", "newer"]), "OK");
+    await_that("the replica has the old value", || count_keys(&cluster, replica) == 1);
+    assert_eq!(cluster.cli(replica, &["CLIENT", "PAUSE", "600000", "WRITE"]), "OK");
+
+    let (operator, call) = (Operator::new(), format!("close-slots {owner} {target} --yes"));
+    operator.run(&call).expect(1, "No further key is deleted");
+    assert_eq!(cluster.cli(owner, &["GET", "{b}1"]), "newer");
+    cluster.cli(replica, &["CLIENT", "UNPAUSE"]);
+    operator.run(&call).expect(0, "Moved 1 key");
+    await_value(&cluster, target, "{b}1", "newer");
+}
+
+#[test]
 fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
     skip_without_server!();
     let authority = Authority::new();
