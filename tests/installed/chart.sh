@@ -80,7 +80,6 @@ follow_page() {
   await "the steps have: $1" prints "$1" list_regular_commands
   cp "$WORK/output" "$WORK/steps"
   while read -r -u 3 line; do run_pasted "${line#$ }"; done 3<"$WORK/steps"
-  await 'the cluster is whole again' is_whole
 }
 
 list_regular_commands() {
@@ -108,6 +107,7 @@ test_lost_volume() {
   lose_volume orders-3
   await 'check has the step, too' prints 'repair meet .* orders-3 --as-replica' exporter check
   follow_page 'repair meet .* orders-3 --as-replica'
+  await 'the cluster is whole again' is_whole
 }
 
 test_stopped_pod() {
@@ -120,13 +120,24 @@ test_stopped_pod() {
   await 'it starts when its pod is deleted' is_whole
 }
 
+is_whole_or_unlinked() {
+  is_whole || prints 'CLUSTER REPLICATE' exporter check
+}
+
 test_scale_down() {
+  local pod primary
   await 'the last shard has a key' prints OK client orders-2 -c SET '{a}scaled' kept
   redis scale statefulset orders --replicas 4
   remove_pods orders-4 orders-5
   await 'check has the step, too' prints 'kubectl scale .* --replicas 6' exporter check
   check 'ok-to-stop knows the name of a missing pod' prints 'stop 10\.244.*orders-5' exporter ok-to-stop orders-5
   follow_page 'kubectl scale'
+  await 'the cluster is whole, or has a further step' is_whole_or_unlinked
+  # A replica that learns the new address of its primary from gossip goes on calling the old one. The primary refuses this command.
+  if primary=$(grep -oPm 1 'CLUSTER REPLICATE \K\w{40}' "$WORK/output"); then
+    for pod in orders-{4,5}; do client "$pod" CLUSTER REPLICATE "$primary"; done
+  fi
+  await 'the cluster is whole again' is_whole
   check 'the shard has its key' prints kept client orders-2 -c GET '{a}scaled'
 }
 
