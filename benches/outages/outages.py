@@ -101,10 +101,11 @@ def main() -> None:
     size |= {"clusters": options.clusters, "has_history": options.history}
     jobs = [Job(options.program, "healthy", keep=options.keep, **size)]
     jobs += [Job(options.program, outage, viewers=VIEWERS, keep=options.keep, **size) for outage in options.outages]
-    units = [Job(options.unit, "healthy", **size)] if options.unit else []
+    units = [Job(options.unit, "healthy", has_only_polls=True, **size)] if options.unit else []
     with ThreadPoolExecutor(options.jobs) as pool:
         results = list(pool.map(run_job, units + jobs))
-    unit = list_costs(results[0])[0]
+    unit = results[0].poll_cpu
+    assert unit
     rows = [(job.scenario, result) for job, result in zip(jobs, results[len(units) :], strict=True)]
     table = HEAD + "".join(format_row(*row, unit) for row in rows)
     print(f"{options.nodes} nodes; the unit is {unit * 1e3:.0f} ms\n\n{table}")
