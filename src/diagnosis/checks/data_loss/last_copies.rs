@@ -67,54 +67,55 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     nodes.extend(replicas.collect_vec());
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
-    let missing = nodes.iter().copied().filter(|node| !node.is_up());
-    let (failing, mut doubtful): (Vec<_>, Vec<_>) =
-        missing.partition(|node| has_failed_to_save(context, node));
-    doubtful.retain(|node| may_have_full_disk(context, node));
-    let [mut unsaved, mut in_doubt, mut behind, mut restored, mut at_risk, mut emptied] =
-        [const { Vec::new() }; 6];
-    let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
+    let mut holders: BTreeMap<&'static str, Vec<&Member>> = BTreeMap::new();
+    let mut stakes = Vec::new();
+    let (cache, emptied) = (&context.cache, finding.nodes_with_role(role::LOST_KEYS));
     for &node in &nodes {
-        emptied.extend((has_role(node, role::LOST_KEYS) || has_lost_keys(context, node)).then_some(node));
-        let is_loser = is_claimant(view, node) && find_winner(view, node).is_some();
-        let follows_emptied = view.primary_of(node).is_some_and(|primary| has_role(primary, role::LOST_KEYS));
-        let is_unsaved = has_role(node, role::UNSAVED) || is_loser || may_have_last_copy(context, node);
-        let is_lost = follows_emptied || (is_unsaved && restores::has_missed_loss(context, node));
-        restored.extend(is_lost.then_some(node));
-        let is_at_risk = restores::may_lose_slots_in_a_tie(view, node)
-            || (is_unsaved && newest::outlives_primary(context, node));
-        at_risk.extend(is_at_risk.then_some(node));
-        if !is_unsaved {
-            continue;
+        let mut roles = cache.copy_roles.get_or_init(node.id, || list_roles(context, node));
+        roles.extend(emptied.contains(&node.id).then_some(role::LOST_KEYS));
+        let follows_emptied = view.primary_of(node).is_some_and(|primary| emptied.contains(&primary.id));
+        roles.extend(follows_emptied.then_some(role::MISSED_LOSS));
+        if roles.contains(&role::UNSAVED) || finding.nodes_with_role(role::UNSAVED).contains(&node.id) {
+            roles.extend(cache.unsaved_roles.get_or_init(node.id, || list_unsaved_roles(context, node)));
+            stakes.push(cache.stakes.get_or_init(node.id, || restores::describe_stakes(context, node)));
         }
-        let is_flushed = find_serving_node(context, node).is_some_and(Member::has_run_flush);
-        unsaved.push(node);
-        in_doubt.extend(matches!(judge_last_copy(context, node), LastCopy::Unknown).then_some(node));
-        behind.extend(
-            (is_flushed || has_missed_loss_of_slots(context, node) || may_have_lost_slots(context, node))
-                .then_some(node),
-        );
+        for role in roles.into_iter().sorted().dedup() {
+            holders.entry(role).or_default().push(node);
+        }
     }
-    let finding = match unsaved.is_empty() {
-        true => finding,
-        false => finding.with_words(
-            role::STAKES,
-            unsaved.iter().map(|it| restores::describe_stakes(context, it)).collect(),
-        ),
-    };
-    let roles = [
-        (role::FAILED_SAVE, failing),
-        (role::DOUBTFUL_DISK, doubtful),
-        (role::UNSAVED, unsaved),
-        (role::SAVED_IN_DOUBT, in_doubt),
-        (role::MISSED_LOSS, restored),
-        (role::RESTORED_IF_LOST, at_risk),
-        (role::MISSED_DELETION, behind),
-        (role::LOST_KEYS, emptied),
-    ];
+    let finding = if stakes.is_empty() { finding } else { finding.with_words(role::STAKES, stakes) };
     let filled =
-        roles.into_iter().chain(newest::list_roles(context, &nodes)).filter(|(_, nodes)| !nodes.is_empty());
+        holders.into_iter().chain(newest::list_roles(context, &nodes)).filter(|(_, nodes)| !nodes.is_empty());
     filled.fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
+}
+
+/// The roles that a node has in every finding that names it.
+fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
+    let view = context.view;
+    let mut roles = Vec::new();
+    if !node.is_up() && has_failed_to_save(context, node) {
+        roles.push(role::FAILED_SAVE);
+    } else if !node.is_up() && may_have_full_disk(context, node) {
+        roles.push(role::DOUBTFUL_DISK);
+    }
+    let is_loser = is_claimant(view, node) && find_winner(view, node).is_some();
+    roles.extend((is_loser || may_have_last_copy(context, node)).then_some(role::UNSAVED));
+    roles.extend(has_lost_keys(context, node).then_some(role::LOST_KEYS));
+    roles.extend(restores::may_lose_slots_in_a_tie(view, node).then_some(role::RESTORED_IF_LOST));
+    roles
+}
+
+/// The further roles of a node whose keys the steps save.
+fn list_unsaved_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
+    let has_missed_deletion = find_serving_node(context, node).is_some_and(Member::has_run_flush)
+        || has_missed_loss_of_slots(context, node)
+        || may_have_lost_slots(context, node);
+    let mut roles = vec![role::UNSAVED];
+    roles.extend((judge_last_copy(context, node) == LastCopy::Unknown).then_some(role::SAVED_IN_DOUBT));
+    roles.extend(restores::has_missed_loss(context, node).then_some(role::MISSED_LOSS));
+    roles.extend(newest::outlives_primary(context, node).then_some(role::RESTORED_IF_LOST));
+    roles.extend(has_missed_deletion.then_some(role::MISSED_DELETION));
+    roles
 }
 
 /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.

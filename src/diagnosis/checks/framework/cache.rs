@@ -16,6 +16,11 @@ pub(in crate::checks) struct PollCache {
     /// The number of nodes with `tls-cluster yes`, and of all that report the setting.
     pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
     pub(in crate::checks) last_copies: ByNode<LastCopy>,
+    /// The roles that the keys of a node give it in every finding, and those that it also has where the steps save it.
+    pub(in crate::checks) copy_roles: ByNode<Vec<&'static str>>,
+    pub(in crate::checks) unsaved_roles: ByNode<Vec<&'static str>>,
+    /// What a restore of the keys of a node gains and brings back.
+    pub(in crate::checks) stakes: ByNode<String>,
     /// A connected replica that its primary does not need.
     pub(in crate::checks) spare_replica: OnceCell<Option<NodeId>>,
     /// Seconds since any peer has received a pong, ascending by id.
@@ -31,13 +36,13 @@ impl<T> Default for ByNode<T> {
     }
 }
 
-impl<T: Copy> ByNode<T> {
+impl<T: Clone> ByNode<T> {
     pub(in crate::checks) fn get_or_init(&self, id: NodeId, compute: impl FnOnce() -> T) -> T {
         if let Some(known) = self.0.borrow().get(&id) {
-            return *known;
+            return known.clone();
         }
         let value = compute();
-        self.0.borrow_mut().insert(id, value);
+        self.0.borrow_mut().insert(id, value.clone());
         value
     }
 }
