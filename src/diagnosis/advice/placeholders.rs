@@ -21,6 +21,7 @@ use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{Finding, Placeholder, role};
 use crate::model::formats::join_first;
 use crate::model::shell_quote::quote_for_shell;
+use crate::shard::{find_winner, is_claimant};
 
 /// The role of a node that replies, whichever it is.
 const ANY: &str = "ANY";
@@ -233,7 +234,7 @@ fn read_field(member: &Member, field: &str, view: &ClusterView) -> Option<String
     match field {
         "ID" | "NAME" => Some(member.id.to_string()),
         "IP" => member.current_address().map(|address| quote_for_shell(&address.host).into_owned()),
-        "FILE" => Some(name_file(member)),
+        "FILE" => Some(name_file(member, view)),
         "ANNOUNCED_PORT" => member.current_address().map(|address| address.port.to_string()),
         "BUS_PORT" => {
             let own_row = member.cluster_nodes().and_then(|reply| reply.own_row());
@@ -258,6 +259,12 @@ fn read_target(target: &Target, field: &str) -> Option<String> {
 }
 
 /// The name of the file for the keys of a node. The epoch keeps it apart from that of an earlier failover.
-pub(super) fn name_file(member: &Member) -> String {
-    format!("keys-{:.8}-{}.resp", member.id.to_string(), member.config_epoch)
+///
+/// A replica reports the epoch of its primary. So the name has that of the node which this one will follow, and does not change
+/// between a save and its restore.
+fn name_file(member: &Member, view: &ClusterView) -> String {
+    let primary = view.primary_of(member).unwrap_or(member);
+    let heir =
+        if is_claimant(view, primary) { find_winner(view, primary) } else { view.find_successor(primary) };
+    format!("keys-{:.8}-{}.resp", member.id.to_string(), heir.unwrap_or(member).config_epoch)
 }

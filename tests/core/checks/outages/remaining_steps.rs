@@ -1,8 +1,10 @@
 //! The last steps of a split brain stay on the status page for as long as they help.
 
+use std::collections::BTreeSet;
+
 use redis_cluster_exporter::status;
 
-use super::Zones;
+use super::{Timeline, Zones, with_keys};
 use crate::checks::incidents::to_status;
 use crate::common::html_page::Page;
 use crate::common::scenario::CheckedPoll;
@@ -67,4 +69,22 @@ fn list_that_nobody_could_follow_leaves_no_file() {
     let mut zones = Zones::new(6);
     zones.poll(&zones.cut_zone(), 2);
     assert_eq!(read_section(&zones.wait(&zones.fail_over(zones.healthy.clone()), 5)[0], "remaining"), "");
+}
+
+#[test]
+fn file_keeps_its_name_when_a_replaced_primary_becomes_a_replica() {
+    let list_files = |cluster: &Cluster| {
+        let text = read_section(&Timeline::new().poll(cluster, 5), "findings");
+        let names = text.split("keys-").filter_map(|rest| rest.split_once(".resp"));
+        BTreeSet::from_iter(names.map(|(name, _)| name.to_owned()))
+    };
+    let zones = Zones::new(3);
+    let healed = zones.healthy.clone().promote("r1").setting("r1", "repl-diskless-sync-delay", "861000001");
+    let epoch = healed.seen("r1", "r1").epoch;
+    let demoted = with_keys(healed, &["m1"], 1100).epoch("m1", epoch).link("m1", Link::Down { seconds: 60 });
+    let later = list_files(&demoted);
+    assert_eq!(later.len(), 1, "{later:?}");
+    for earlier in [zones.cut_zone(), zones.lose_zone(zones.healthy.clone())].iter().map(list_files) {
+        assert!(earlier.is_superset(&later), "{earlier:?} lacks {later:?}");
+    }
 }
