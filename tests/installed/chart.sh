@@ -82,9 +82,8 @@ follow_page() {
   while read -r -u 3 line; do run_pasted "${line#$ }"; done 3<"$WORK/steps"
 }
 
-# The work that may remain is of an earlier test, which has followed the list of `check`.
 list_regular_commands() {
-  print_page | sed -E '/Last resort|Work that may remain/,$d' | grep -E '^\$ kubectl (scale|--namespace monitoring exec)'
+  print_page | sed '/Last resort/,$d' | grep -E '^\$ kubectl (scale|--namespace monitoring exec)'
 }
 
 find_volume() {
