@@ -153,10 +153,12 @@ fn file_of_version_0_6_0_is_restored_into_any_cluster() {
 }
 
 #[test]
-fn file_of_version_0_7_0_is_restored_into_an_empty_cluster() {
+fn released_files_with_an_origin_are_restored_into_an_empty_cluster() {
     skip_without_server!();
-    let cluster = boot(Cluster::of(3, 0));
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.7.0/keys.resp");
-    let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
-    restored.expect(0, "4 keys restored, 1 function library loaded.");
+    for version in ["0.7.0", "0.8.0"] {
+        let cluster = boot(Cluster::of(3, 0));
+        let file = format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"));
+        let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
+        restored.expect(0, "4 keys restored, 1 function library loaded.");
+    }
 }
