@@ -1,8 +1,9 @@
 # Alerts about the exporter itself, keys lost in its absence, and memory that will be full soon. They work with any name of the scrape job.
 #
-# An alert about a cluster takes redis_owner and redis_environment from rediscluster_up. Exporters may disagree about them, and a plain
-# join would then fail. So there is either an alert for each owner, or topk chooses one. The other metrics after `or on` keep the
-# alert of a cluster that has no rediscluster_up.
+# The exporter cannot decide these alerts: they are about its absence, about several exporters, or about the time before it started.
+#
+# The part that begins with `* on` only adds redis_owner and redis_environment from rediscluster_up. Its `or` keeps the alert of a
+# cluster without that series, and `^ 0` keeps the value. If exporters disagree about the owner, each owner gets an alert, or topk chooses one.
 groups:
   - name: redis-cluster-exporter
     rules:
@@ -29,15 +30,13 @@ groups:
       # Metrics: rediscluster_up.
       - alert: RedisClusterNotWatched
         # For a day while the scrapes of its exporter fail, and for an hour if the target is gone. Not if the exporter is still
-        # scraped: then the cluster was removed from its configuration. The last four lines leave out its former owners.
+        # scraped: then the cluster was removed from its configuration. The last `unless` leaves out its former owners.
         expr: |
           group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[1h]) unless on (job, instance) up == 1
             or last_over_time(rediscluster_up[1d:30m]) and on (job, instance) up == 0)
-            unless on (redis_cluster) rediscluster_up
-            unless max by (redis_cluster, redis_owner, redis_environment) (max_over_time(timestamp(rediscluster_up)[1h:1m]) unless on (job, instance) up == 1
-                or max_over_time(timestamp(rediscluster_up)[1d:30m]) and on (job, instance) up == 0)
-              < on (redis_cluster) group_left () max by (redis_cluster) (max_over_time(timestamp(rediscluster_up)[1h:1m]) unless on (job, instance) up == 1
-                or max_over_time(timestamp(rediscluster_up)[1d:30m]) and on (job, instance) up == 0)
+          unless on (redis_cluster) rediscluster_up
+          unless max by (redis_cluster, redis_owner, redis_environment) (max_over_time(timestamp(rediscluster_up)[1d:1m]))
+            < on (redis_cluster) group_left () max by (redis_cluster) (max_over_time(timestamp(rediscluster_up)[1d:1m]))
         for: 3m
         labels:
           priority: P2
@@ -74,11 +73,12 @@ groups:
       # Hold: 3m, set by `for` below.
       # Metrics: rediscluster_alert.
       - alert: RedisClusterExporterOutdated
-        # An exporter that has stopped polling decides nothing either: that is the next alert.
+        # An exporter that is blind or has stopped polling decides nothing either.
         expr: |
           group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]))
             unless on (redis_cluster) last_over_time(rediscluster_alert[2m])
             unless on (redis_cluster) min by (redis_cluster) (last_over_time(rediscluster_check_unknown[2m])) == 1
+            unless on (redis_cluster) last_over_time(rediscluster_view_rank[2m]) < 1
         for: 3m
         labels:
           priority: P2
@@ -100,13 +100,10 @@ groups:
         expr: |
           (min without (check) (last_over_time(rediscluster_check_unknown[2m])) == 1
             or increase(rediscluster_exporter_polls_panicked_total[15m]) > 3
-            or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (job, instance, redis_cluster) last_over_time(rediscluster_alert[3m]))
-            * on (job, instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (job, instance, redis_cluster) (1,
-              group by (job, instance, redis_cluster, redis_owner, redis_environment) (rediscluster_up
-              or on (job, instance, redis_cluster) last_over_time(rediscluster_up[15m])
-              or on (job, instance, redis_cluster) last_over_time(rediscluster_exporter_polls_panicked_total[15m])
-              or on (job, instance, redis_cluster) last_over_time(rediscluster_poll_timestamp_seconds[3m])
-              or on (job, instance, redis_cluster) last_over_time(rediscluster_check_unknown[2m])))
+            or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (instance, redis_cluster) last_over_time(rediscluster_alert[3m]))
+          * on (instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (instance, redis_cluster) (1,
+            rediscluster_up or on (instance, redis_cluster) last_over_time(rediscluster_up[15m]) or on (instance, redis_cluster) (
+              last_over_time(rediscluster_check_unknown[2m]) or last_over_time(rediscluster_exporter_polls_panicked_total[15m]) or rediscluster_poll_timestamp_seconds)) ^ 0
         for: 2m
         labels:
           priority: P2
@@ -145,14 +142,14 @@ groups:
       # Condition: Exporters report different clusters under one name.
       # Default limits: none.
       # Hold: 10m, set by `for` below.
-      # Metrics: rediscluster_node_info.
+      # Metrics: rediscluster_node_name_info.
       - alert: RedisClusterNameNotUnique
-        # No node is known to all exporters that report a cluster of this name.
+        # No node is known to all exporters that report a cluster of this name. Unlike node_info, node_name_info stays while a cluster is down.
         expr: |
-          (max by (redis_cluster) (count by (redis_cluster, node_id) (group by (redis_cluster, node_id, job, instance) (rediscluster_node_info)))
-            < count by (redis_cluster) (group by (redis_cluster, job, instance) (rediscluster_node_info)))
-            * on (redis_cluster) group_right ()
-              group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_info)
+          (max by (redis_cluster) (count by (redis_cluster, node_id) (
+              group by (redis_cluster, node_id, job, instance) (rediscluster_node_name_info or rediscluster_node_info)))
+            < count by (redis_cluster) (group by (redis_cluster, job, instance) (rediscluster_node_name_info or rediscluster_node_info)))
+          * on (redis_cluster) group_right () group by (redis_cluster, redis_owner, redis_environment) (rediscluster_up)
         for: 10m
         labels:
           priority: P2
@@ -189,8 +186,8 @@ groups:
       # Metrics: rediscluster_findings_dropped.
       - alert: RedisClusterFindingsDropped
         expr: |
-          (max by (redis_cluster) (rediscluster_findings_dropped) > 0) * on (redis_cluster) group_right ()
-            group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_findings_dropped)
+          (max by (redis_cluster) (rediscluster_findings_dropped) > 0)
+          * on (redis_cluster) group_right () group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[5m]))
         for: 5m
         labels:
           priority: P3
@@ -210,27 +207,18 @@ groups:
       # Hold: 15m, set by `for` below.
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
       - alert: RedisClusterMemoryFullSoon
-        # The trend of the last hour must have continued in its last quarter, so that a load that has ended does not count. Only
-        # nodes that evict nothing and have used half of their memory. Latest values, so that a failed scrape does not restart
-        # `for`. The shard is a label so that only a full node of the same shard inhibits this alert. The trends are
-        # those of all exporters together, so that they go on when one is replaced. The last values of an exporter count only while no
-        # other exporter reports the node.
+        # The trend of the last hour, and that of its last quarter, so that a load that has ended does not count. The subqueries go on
+        # through failed scrapes and with another exporter. With the label redis_shard, only a full node of that shard inhibits this alert.
         expr: |
-          max by (redis_cluster, redis_shard, redis_node) (
-            (
-              predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[1h:1m], 4 * 3600)
-                / on (redis_cluster, redis_node) group_right () last_over_time(rediscluster_node_memory_limit_bytes[5m]) > 1
-                and predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[15m:1m], 4 * 3600)
-                  / on (redis_cluster, redis_node) group_right () last_over_time(rediscluster_node_memory_limit_bytes[5m]) > 1
-                and last_over_time(rediscluster_node_memory_used_bytes[5m]) / last_over_time(rediscluster_node_memory_limit_bytes[5m]) > 0.5
-                and last_over_time(rediscluster_node_memory_evicting[5m]) == 0
-                and (rediscluster_node_memory_used_bytes or on (redis_cluster, redis_node) last_over_time(rediscluster_node_memory_used_bytes[5m]))
-            )
-              * on (job, instance, redis_cluster, redis_node) group_left (redis_shard)
-                topk by (job, instance, redis_cluster, redis_node) (1, last_over_time(rediscluster_node_info[5m]))
-          )
-            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
-              last_over_time(rediscluster_up[5m]) or on (redis_cluster) last_over_time(rediscluster_node_info[5m])))
+          (predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[1h:1m], 4 * 3600)
+              / last_over_time(max by (redis_cluster, redis_node) (rediscluster_node_memory_limit_bytes)[5m:1m]) > 1
+            and predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[15m:1m], 4 * 3600)
+              > last_over_time(max by (redis_cluster, redis_node) (rediscluster_node_memory_limit_bytes)[5m:1m])
+            and last_over_time(max by (redis_cluster, redis_node) ((1 - rediscluster_node_memory_evicting)
+              * rediscluster_node_memory_used_bytes / rediscluster_node_memory_limit_bytes)[5m:1m]) > 0.5)
+          * on (redis_cluster, redis_node) group_right () group by (redis_cluster, redis_node, redis_shard) (last_over_time(rediscluster_node_info[5m]))
+          * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
+            last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_info) ^ 0
         for: 15m
         labels:
           priority: P2
@@ -252,10 +240,8 @@ groups:
       - alert: RedisClusterPollsOverrun
         expr: |
           (increase(rediscluster_exporter_polls_overrun_total[15m]) > 5)
-            * on (job, instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (job, instance, redis_cluster) (1,
-              group by (job, instance, redis_cluster, redis_owner, redis_environment) (rediscluster_up
-              or on (job, instance, redis_cluster) last_over_time(rediscluster_up[15m])
-              or on (job, instance, redis_cluster) last_over_time(rediscluster_exporter_polls_overrun_total[15m])))
+          * on (instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (instance, redis_cluster) (1,
+            last_over_time(rediscluster_up[5m]) or on (instance, redis_cluster) rediscluster_exporter_polls_overrun_total) ^ 0
         for: 15m
         labels:
           priority: P3
@@ -323,15 +309,14 @@ groups:
                   unless on (redis_cluster, redis_node, node_id) rediscluster_node_info offset 1h)
             or (
               max by (redis_cluster, redis_node) (
-                group by (redis_cluster, redis_node, node_id) (rediscluster_node_info) * on (redis_cluster, node_id) group_left ()
-                  max by (redis_cluster, node_id) (
-                    group by (redis_cluster, redis_node, node_id) (rediscluster_node_info offset 1h) * on (redis_cluster, redis_node) group_left ()
-                      sum without (db) (max by (redis_cluster, redis_node, db) (rediscluster_node_keys offset 1h))))
+                rediscluster_node_info * on (redis_cluster, node_id) group_left () max by (redis_cluster, node_id) (
+                  rediscluster_node_info offset 1h * on (redis_cluster, redis_node) group_left ()
+                    sum without (db) (max by (redis_cluster, redis_node, db) (rediscluster_node_keys offset 1h))))
               or group by (redis_cluster, redis_node) (
                 rediscluster_node_uptime_seconds unless on (redis_cluster, redis_node) rediscluster_node_uptime_seconds offset 1h
                   unless on (redis_cluster, redis_node) (rediscluster_node_info and on (redis_cluster, node_id) rediscluster_node_info offset 1h)
               ) * on (redis_cluster) group_left () min by (redis_cluster) (
-                sum without (db) (max by (redis_cluster, redis_node, db) (rediscluster_node_keys offset 1h)) >= 200
+                sum without (db) (rediscluster_node_keys offset 1h) >= 200
                   unless on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds or rediscluster_node_info{role="replica"} offset 1h))
             ) >= 200
               > 2 * sum without (db) (max by (redis_cluster, redis_node, db) (rediscluster_node_keys or 0 * rediscluster_node_uptime_seconds))
@@ -346,8 +331,8 @@ groups:
                   unless on (redis_cluster, redis_node) rediscluster_node_info{role="replica"}))
               unless on (redis_cluster, redis_node) (rediscluster_node_info{role="replica"} or rediscluster_node_memory_evicting == 1)
           )
-            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
-              last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_uptime_seconds))
+            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
+              rediscluster_up or on (redis_cluster) rediscluster_node_uptime_seconds) ^ 0
             and on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds < 3600 unless rediscluster_node_loading == 1)
             unless on (redis_cluster) rediscluster_slots_observed_seconds_total >= 16384 * 3600
         for: 5m

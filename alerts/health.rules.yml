@@ -5,18 +5,79 @@
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# All rules but RedisClusterClusterUnreachable are made of the same parts. An alert fires
-#   1. if it is due for any exporter of the cluster, even if a scrape has just failed,
-#   2. or if it was due when an exporter last decided, so that it survives restarts and longer gaps,
-#   3. unless an exporter that reaches the cluster has decided about the check since then. That decision does not count for a
-#      shard or node whose finding is open while its hold is running.
+# An alert fires if it is due for any exporter (first line), or if it was due when the exporters last decided (second line).
+# So it survives failed scrapes and restarts. Three alerts need more, and have a comment on that.
 #
-# The first alert defines the annotations that all share. The description is the exporter's own text, with the steps to take.
+# Causes stand before their symptoms, because vmalert sends alerts in the order of the file.
+# One alert defines the annotations that all share. They copy the exporter's own text from rediscluster_alert_text.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
 groups:
   - name: redis-cluster-p1
     interval: 15s
     rules:
+
+      # Condition: rediscluster_check_firing{check="cluster_unreachable"} is 1, and rediscluster_up is 0, when no node of the
+      # cluster replies to the exporter. rediscluster_node_ask_error{error} shows the kind of error for each node.
+      # The alert has the label together if at least three, and at least half, of the exporter's clusters are unreachable. The
+      # network of the exporter is then a probable cause.
+      # If the nodes only reject the login of the exporter, or the exporter does not trust their certificates, view_incomplete fires
+      # instead.
+      # Default limits: none to configure.
+      # Hold: 1m, unless checks.cluster_unreachable.hold is set.
+      # Metrics: rediscluster_up, rediscluster_node_ask_error.
+      - alert: RedisClusterClusterUnreachable
+        # Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
+        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
+        # The label together needs all exporters that have the gauge.
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,check,priority,severity) (
+            last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m])
+            and on (redis_cluster,redis_owner,redis_environment,priority) (max_over_time(rediscluster_alert{check="cluster_unreachable"}[90s]) == 1
+              or on (redis_cluster) last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m])))
+          * on (redis_cluster) group_left (together) (
+            label_replace(min by (redis_cluster) (last_over_time(rediscluster_unreachable_together[90s])
+              or on (redis_cluster) last_over_time(rediscluster_unreachable_together[10m])) == 1, "together", "true", "", "")
+            or on (redis_cluster) group by (redis_cluster) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m]))) == 1
+          unless on (redis_cluster) (
+            max without (redis_owner, redis_environment, priority, severity) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[2m])) == 0
+            or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (rediscluster_alert{check="cluster_unreachable"}))[10m:15s]) == 0
+              unless on (redis_cluster) rediscluster_alert{check="cluster_unreachable"} == 1
+            or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))
+        labels: { check: cluster_unreachable }
+        annotations:
+          summary: >-
+            Cluster unreachable: no node replies to the exporter, and clients may be cut off, too.
+            {{- if $labels.together }} Many clusters are unreachable at once: the exporter's own network may be the cause.{{ end }}
+          headline: >-
+            {{ if $labels.together }}Many clusters are unreachable at once: the exporter's own network may be the cause.{{ else -}}
+            {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+            $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `headline` }}{{ end }}{{ end }}
+          finding: >-
+            {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+            $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}
+            {{- if $labels.together }}{{ first . | label `headline` }} {{ end }}{{ first . | label `finding` }}{{ end }}
+          first_step: >-
+            {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+            $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `first_step` }}{{ end }}
+          # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
+          description: >-
+            {{ $labels.redis_cluster }}{{ with printf `redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q`
+            $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+            | printf `rediscluster_alert_text{%[1]s} or on () last_over_time(rediscluster_alert_text{%[1]s}[2m])
+            and on () max(rediscluster_alert{%[1]s}) == 0` | query }}:
+            {{- if $labels.together }} Many clusters are unreachable at once: the exporter's own network may be the cause.{{ end }}
+            {{ first . | label `text` }}{{ first . | label `more_steps` }}
+            {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
+            First: open the status page of the exporter, which has the steps for this case.{{ end }}
+          runbook_url: >-
+            {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
+            or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
+            {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/{{ $labels.check }}
+          status_url: >-
+            {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
+            or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
+            {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
+            {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
 
       # Condition: rediscluster_check_firing{check="slots_uncovered"} is 1, and rediscluster_slots_uncovered{reason} counts the
       # slots that no node serves. The owner is the primary to which these slots are assigned.
@@ -25,23 +86,28 @@ groups:
       # Metrics: rediscluster_slots_uncovered.
       - alert: RedisClusterSlotsUncovered
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="slots_uncovered"}[40s])
-            or last_over_time(rediscluster_alert{check="slots_uncovered"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="slots_uncovered"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="slots_uncovered"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="slots_uncovered"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="slots_uncovered"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="slots_uncovered"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_uncovered"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_uncovered"})[10m:15s])) == 1
         labels: { check: slots_uncovered }
         annotations:
           summary: "Uncovered slots: no live node serves them, and commands on their keys fail."
           <<: &shared
+            headline: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `headline` }}{{ end }}
+            finding: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `finding` }}{{ end }}
+            first_step: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `first_step` }}{{ end }}
+            # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
             description: >-
-              {{ $labels.redis_cluster }}
-              {{- with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
-              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:
-              {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll ` The status page has the remaining steps. ` ` ` }}
+              {{ $labels.redis_cluster }}{{ with printf `redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+              | printf `rediscluster_alert_text{%[1]s} or on () last_over_time(rediscluster_alert_text{%[1]s}[2m])
+              and on () max(rediscluster_alert{%[1]s}) == 0` | query }}:
+              {{ first . | label `text` }}{{ first . | label `more_steps` }}
               {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
               First: open the status page of the exporter, which has the steps for this case.{{ end }}
             runbook_url: >-
@@ -63,14 +129,8 @@ groups:
       # Metrics: rediscluster_slots_contested.
       - alert: RedisClusterSplitBrain
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="split_brain"}[40s])
-            or last_over_time(rediscluster_alert{check="split_brain"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="split_brain"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="split_brain"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="split_brain"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="split_brain"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="split_brain"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="split_brain"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="split_brain"})[10m:15s])) == 1
         labels: { check: split_brain }
         annotations: { summary: "Split brain: two primaries claim the same slots, and the writes to one will be lost.", <<: *shared }
 
@@ -82,14 +142,8 @@ groups:
       # Metrics: rediscluster_voting_primaries_reachable, rediscluster_quorum_size.
       - alert: RedisClusterQuorumLost
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="quorum_lost"}[40s])
-            or last_over_time(rediscluster_alert{check="quorum_lost"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="quorum_lost"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="quorum_lost"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="quorum_lost"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="quorum_lost"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="quorum_lost"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="quorum_lost"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="quorum_lost"})[10m:15s])) == 1
         labels: { check: quorum_lost }
         annotations: { summary: "Quorum lost: too few voting primaries reach each other, so no failover can happen.", <<: *shared }
 
@@ -102,16 +156,22 @@ groups:
       # Metrics: rediscluster_slots_uncovered, rediscluster_failovers_total.
       - alert: RedisClusterFailoverStalled
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="failover_stalled"}[40s])
-            or last_over_time(rediscluster_alert{check="failover_stalled"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="failover_stalled"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="failover_stalled"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="failover_stalled"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="failover_stalled"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="failover_stalled"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_stalled"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_stalled"})[10m:15s])) == 1
         labels: { check: failover_stalled }
         annotations: { summary: "Failover stalled: a primary has failed, and no replica took over its slots.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="address_lost"} is 1 when nodes redirect clients to an address at which a running
+      # primary does not reply. All nodes can still report cluster_state:ok.
+      # Default limits: none to configure.
+      # Hold: 1m, unless checks.address_lost.hold is set.
+      # Metrics: rediscluster_node_bus_links_down.
+      - alert: RedisClusterAddressLost
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="address_lost"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="address_lost"})[10m:15s])) == 1
+        labels: { check: address_lost }
+        annotations: { summary: "Address lost: nodes redirect clients to a wrong address for a live primary, so commands fail.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="commands_refused"} is 1 in each of these cases:
       # - A node replies with the error CLUSTERDOWN, OOM, MISCONF or NOREPLICAS.
@@ -125,17 +185,11 @@ groups:
       - alert: RedisClusterCommandsRefused
         # The label related_check lets Alertmanager send one page for this alert and that of memory_exhaustion in the same shard.
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="commands_refused"}[40s])
-            or last_over_time(rediscluster_alert{check="commands_refused"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="commands_refused"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="commands_refused"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="commands_refused"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="commands_refused"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="commands_refused"}))[10m:15s]) == 0)
+          (max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="commands_refused"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="commands_refused"})[10m:15s])) == 1)
           * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
             label_replace(last_over_time(rediscluster_finding{check="memory_exhaustion",redis_shard!=""}[15m]), "related_check", "$1", "check", "(.*)")
-            or on (redis_cluster, redis_shard) last_over_time(rediscluster_alert{check="commands_refused"}[10m])) == 1
+            or on (redis_cluster, redis_shard) last_over_time(rediscluster_alert{check="commands_refused"}[10m]))
         labels: { check: commands_refused }
         annotations: { summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.", <<: *shared }
 
@@ -148,66 +202,10 @@ groups:
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
       - alert: RedisClusterMemoryExhaustion
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="memory_exhaustion"}[40s])
-            or last_over_time(rediscluster_alert{check="memory_exhaustion"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="memory_exhaustion"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="memory_exhaustion"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="memory_exhaustion"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="memory_exhaustion"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="memory_exhaustion"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_exhaustion"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_exhaustion"})[10m:15s])) == 1
         labels: { check: memory_exhaustion }
         annotations: { summary: "Memory almost full: a node will soon refuse writes or be killed.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="cluster_unreachable"} is 1, and rediscluster_up is 0, when no node of the
-      # cluster replies to the exporter. rediscluster_node_ask_error{error} shows the kind of error for each node.
-      # The alert has the label together if at least three, and at least half, of the exporter's clusters are unreachable. The
-      # network of the exporter is then a probable cause.
-      # If the nodes only reject the login of the exporter, or the exporter does not trust their certificates, view_incomplete fires
-      # instead.
-      # Default limits: none to configure.
-      # Hold: 1m, unless checks.cluster_unreachable.hold is set.
-      # Metrics: rediscluster_up, rediscluster_node_ask_error.
-      - alert: RedisClusterClusterUnreachable
-        # Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
-        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
-        # The label together needs all exporters that have the gauge.
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m])
-            and on (redis_cluster, redis_owner, redis_environment, priority) (max_over_time(rediscluster_alert{check="cluster_unreachable"}[90s]) == 1
-              or on (redis_cluster) last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m])))
-          * on (redis_cluster) group_left (together) (
-            label_replace(min by (redis_cluster) (last_over_time(rediscluster_unreachable_together[90s])
-              or on (redis_cluster) last_over_time(rediscluster_unreachable_together[10m])) == 1, "together", "true", "", "")
-            or on (redis_cluster) group by (redis_cluster) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m]))) == 1
-          unless on (redis_cluster) (
-            max without (redis_owner, redis_environment, priority, severity) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[2m])) == 0
-            or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (rediscluster_alert{check="cluster_unreachable"}))[10m:15s]) == 0
-              unless on (redis_cluster) rediscluster_alert{check="cluster_unreachable"} == 1
-            or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))
-        labels: { check: cluster_unreachable }
-        annotations:
-          summary: >-
-            Cluster unreachable: no node replies to the exporter, and clients may be cut off, too.
-            {{- if $labels.together }} Many clusters are unreachable at once: the exporter's own network may be the cause.{{ end }}
-          description: >-
-            {{ $labels.redis_cluster }}
-            {{- with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
-            $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:
-            {{- if $labels.together }} Many clusters are unreachable at once: the exporter's own network may be the cause.{{ end }}
-            {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll ` The status page has the remaining steps. ` ` ` }}
-            {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
-            First: open the status page of the exporter, which has the steps for this case.{{ end }}
-          runbook_url: >-
-            {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
-            or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
-            {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/{{ $labels.check }}
-          status_url: >-
-            {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
-            or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
-            {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
-            {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
 
       # Condition: rediscluster_check_firing{check="clusters_merged"} is 1 when two clusters in the exporter's configuration contain
       # the same node id. The alert fires for both clusters.
@@ -216,34 +214,10 @@ groups:
       # Metrics: rediscluster_nodes_known.
       - alert: RedisClusterClustersMerged
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="clusters_merged"}[40s])
-            or last_over_time(rediscluster_alert{check="clusters_merged"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="clusters_merged"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="clusters_merged"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="clusters_merged"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="clusters_merged"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="clusters_merged"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clusters_merged"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clusters_merged"})[10m:15s])) == 1
         labels: { check: clusters_merged }
         annotations: { summary: "Clusters merged: two clusters share nodes and may overwrite each other's data.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="address_lost"} is 1 when nodes redirect clients to an address at which a running
-      # primary does not reply. All nodes can still report cluster_state:ok.
-      # Default limits: none to configure.
-      # Hold: 1m, unless checks.address_lost.hold is set.
-      # Metrics: rediscluster_node_bus_links_down.
-      - alert: RedisClusterAddressLost
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="address_lost"}[40s])
-            or last_over_time(rediscluster_alert{check="address_lost"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="address_lost"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="address_lost"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="address_lost"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="address_lost"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="address_lost"}))[10m:15s]) == 0) == 1
-        labels: { check: address_lost }
-        annotations: { summary: "Address lost: nodes redirect clients to a wrong address for a live primary, so commands fail.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="connections_refused"} is 1, and rediscluster_node_connect_up is 0. A primary has
       # twice in a row accepted no new connection from the exporter. Its counters or its certificate show that other clients cannot
@@ -253,14 +227,8 @@ groups:
       # Metrics: rediscluster_node_connect_up.
       - alert: RedisClusterConnectionsRefused
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="connections_refused"}[40s])
-            or last_over_time(rediscluster_alert{check="connections_refused"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="connections_refused"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="connections_refused"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="connections_refused"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="connections_refused"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="connections_refused"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="connections_refused"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="connections_refused"})[10m:15s])) == 1
         labels: { check: connections_refused }
         annotations: { summary: "New clients refused: a primary takes no new connections, and serves only those that are open.", <<: *shared }
 
@@ -275,34 +243,10 @@ groups:
       # Metrics: rediscluster_node_keys.
       - alert: RedisClusterDataLost
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="data_lost"}[40s])
-            or last_over_time(rediscluster_alert{check="data_lost"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="data_lost"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="data_lost"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="data_lost"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="data_lost"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="data_lost"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="data_lost"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="data_lost"})[10m:15s])) == 1
         labels: { check: data_lost }
         annotations: { summary: "Data lost: a shard has lost most of its keys, or writes that it had confirmed to clients.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="slots_flapping"} is 1. The same slots have had three gaps in the last ten
-      # minutes. A gap is a time in which no node serves the slots. Each restart of their primary is a gap, too.
-      # Default limits: none to configure.
-      # Hold: 0s, unless checks.slots_flapping.hold is set.
-      # Metrics: rediscluster_slots_unserved_seconds_total.
-      - alert: RedisClusterSlotsFlapping
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="slots_flapping"}[40s])
-            or last_over_time(rediscluster_alert{check="slots_flapping"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="slots_flapping"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="slots_flapping"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="slots_flapping"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="slots_flapping"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="slots_flapping"}))[10m:15s]) == 0) == 1
-        labels: { check: slots_flapping }
-        annotations: { summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="shard_overloaded"} is 1. The main thread of a primary is busy almost all of the
       # time: rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). In addition, at least half of its replies to
@@ -312,37 +256,63 @@ groups:
       # Metrics: rediscluster_node_busy_ratio, rediscluster_node_response_seconds.
       - alert: RedisClusterShardOverloaded
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="shard_overloaded"}[40s])
-            or last_over_time(rediscluster_alert{check="shard_overloaded"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="shard_overloaded"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="shard_overloaded"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="shard_overloaded"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard) (rediscluster_finding{check="shard_overloaded"}
-                  unless on (redis_cluster, redis_shard) rediscluster_alert{check="shard_overloaded"}))[10m:15s]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="shard_overloaded"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="shard_overloaded"})[10m:15s])) == 1
         labels: { check: shard_overloaded }
         annotations: { summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="slots_flapping"} is 1. The same slots have had three gaps in the last ten
+      # minutes. A gap is a time in which no node serves the slots. Each restart of their primary is a gap, too.
+      # Default limits: none to configure.
+      # Hold: 0s, unless checks.slots_flapping.hold is set.
+      # Metrics: rediscluster_slots_unserved_seconds_total.
+      - alert: RedisClusterSlotsFlapping
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_flapping"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_flapping"})[10m:15s])) == 1
+        labels: { check: slots_flapping }
+        annotations: { summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.", <<: *shared }
   - name: redis-cluster-p2
     rules:
 
-      # Condition: rediscluster_check_firing{check="replication_lag"} is 1. A replica is more than limits.replication_lag_bytes
-      # (default 10 MB) behind its primary, or a write has been missing on it for more than limits.replication_lag_seconds (default
-      # 30 s).
-      # Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.
-      # Hold: 1m, unless checks.replication_lag.hold is set.
-      # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.
-      - alert: RedisClusterReplicationLag
+      # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
+      # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
+      # its output buffer limit, and a full sync follows at once.
+      # The full syncs of a single restart or failover do not count, and neither do those of backup tools.
+      # Default limits: full_resyncs 3, full_resyncs_window_seconds 15m.
+      # Hold: 0s, unless checks.resync_loop.hold is set.
+      # Metrics: rediscluster_node_resyncs_full_total.
+      - alert: RedisClusterResyncLoop
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="replication_lag"}[40s])
-            or last_over_time(rediscluster_alert{check="replication_lag"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="replication_lag"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="replication_lag"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="replication_lag"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="replication_lag"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="replication_lag"}))[10m:1m]) == 0) == 1
-        labels: { check: replication_lag }
-        annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", <<: *shared }
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="resync_loop"})[10m:15s])) == 1
+        labels: { check: resync_loop }
+        annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="replica_orphaned"} is 1. A replica follows a node that is not a working primary
+      # of this cluster. On the status page, fate shows why: that node has failed, is unknown to the cluster, belongs to another
+      # cluster, or is a replica itself.
+      # Default limits: none to configure.
+      # Hold: 5m, unless checks.replica_orphaned.hold is set.
+      # Metrics: rediscluster_node_replication_link_up.
+      - alert: RedisClusterReplicaOrphaned
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_orphaned"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replica_orphaned"})[10m:15s])) == 1
+        labels: { check: replica_orphaned }
+        annotations: { summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="replica_link_down"} is 1, and rediscluster_node_replication_link_up of a replica
+      # is 0. The link also counts as down during a full sync, but the alert does not fire while a full sync makes progress.
+      # Default limits: none to configure.
+      # Hold: 2m, unless checks.replica_link_down.hold is set.
+      # Metrics: rediscluster_node_replication_link_up.
+      - alert: RedisClusterReplicaLinkDown
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replica_link_down"})[10m:15s])) == 1
+        labels: { check: replica_link_down }
+        annotations: { summary: "Replication link down: a replica gets no new data from its primary.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="replication_lag_critical"} is 1. With the default limits, a replica is more than
       # 50 MB behind its primary. Or its lag is more than half of the replication backlog, or of the output buffer that the primary
@@ -354,129 +324,23 @@ groups:
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_backlog_history_bytes.
       - alert: RedisClusterReplicationLagCritical
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
-            or last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="replication_lag_critical"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="replication_lag_critical"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="replication_lag_critical"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="replication_lag_critical"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replication_lag_critical"})[10m:15s])) == 1
         labels: { check: replication_lag_critical }
         annotations: { summary: "Critical replication lag: if the link breaks, a replica needs a full sync.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="replica_link_down"} is 1, and rediscluster_node_replication_link_up of a replica
-      # is 0. The link also counts as down during a full sync, but the alert does not fire while a full sync makes progress.
-      # Default limits: none to configure.
-      # Hold: 2m, unless checks.replica_link_down.hold is set.
-      # Metrics: rediscluster_node_replication_link_up.
-      - alert: RedisClusterReplicaLinkDown
+      # Condition: rediscluster_check_firing{check="replication_lag"} is 1. A replica is more than limits.replication_lag_bytes
+      # (default 10 MB) behind its primary, or a write has been missing on it for more than limits.replication_lag_seconds (default
+      # 30 s).
+      # Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.
+      # Hold: 1m, unless checks.replication_lag.hold is set.
+      # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.
+      - alert: RedisClusterReplicationLag
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
-            or last_over_time(rediscluster_alert{check="replica_link_down"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="replica_link_down"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="replica_link_down"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="replica_link_down"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="replica_link_down"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="replica_link_down"}))[10m:1m]) == 0) == 1
-        labels: { check: replica_link_down }
-        annotations: { summary: "Replication link down: a replica gets no new data from its primary.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
-      # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
-      # its output buffer limit, and a full sync follows at once.
-      # The full syncs of a single restart or failover do not count, and neither do those of backup tools.
-      # Default limits: full_resyncs 3, full_resyncs_window_seconds 15m.
-      # Hold: 0s, unless checks.resync_loop.hold is set.
-      # Metrics: rediscluster_node_resyncs_full_total.
-      - alert: RedisClusterResyncLoop
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="resync_loop"}[40s])
-            or last_over_time(rediscluster_alert{check="resync_loop"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="resync_loop"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="resync_loop"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="resync_loop"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="resync_loop"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="resync_loop"}))[10m:1m]) == 0) == 1
-        labels: { check: resync_loop }
-        annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="replicas_missing"} is 1. A primary has fewer connected replicas than
-      # expect.replicas_per_primary in the configuration of the exporter. Without that key, the exporter expects one replica for
-      # each primary, unless the cluster has no replicas at all.
-      # Default limits: expect (not set).
-      # Hold: 5m, unless checks.replicas_missing.hold is set.
-      # Metrics: rediscluster_node_connected_replicas.
-      - alert: RedisClusterReplicasMissing
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="replicas_missing"}[40s])
-            or last_over_time(rediscluster_alert{check="replicas_missing"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="replicas_missing"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="replicas_missing"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="replicas_missing"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="replicas_missing"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="replicas_missing"}))[10m:1m]) == 0) == 1
-        labels: { check: replicas_missing }
-        annotations: { summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="replica_orphaned"} is 1. A replica follows a node that is not a working primary
-      # of this cluster. On the status page, fate shows why: that node has failed, is unknown to the cluster, belongs to another
-      # cluster, or is a replica itself.
-      # Default limits: none to configure.
-      # Hold: 5m, unless checks.replica_orphaned.hold is set.
-      # Metrics: rediscluster_node_replication_link_up.
-      - alert: RedisClusterReplicaOrphaned
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="replica_orphaned"}[40s])
-            or last_over_time(rediscluster_alert{check="replica_orphaned"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="replica_orphaned"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="replica_orphaned"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="replica_orphaned"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="replica_orphaned"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="replica_orphaned"}))[10m:1m]) == 0) == 1
-        labels: { check: replica_orphaned }
-        annotations: { summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="failover_not_ready"} is 1 when a primary has replicas, but none of them could
-      # take over. The finding gives the reason for each replica under replicas.
-      # Default limits: none to configure.
-      # Hold: 5m, unless checks.failover_not_ready.hold is set.
-      # Metrics: rediscluster_shard_failures_survived.
-      - alert: RedisClusterFailoverNotReady
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="failover_not_ready"}[40s])
-            or last_over_time(rediscluster_alert{check="failover_not_ready"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="failover_not_ready"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="failover_not_ready"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="failover_not_ready"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="failover_not_ready"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="failover_not_ready"}))[10m:1m]) == 0) == 1
-        labels: { check: failover_not_ready }
-        annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="nodes_unexpected"} is 1. The number of nodes, primaries or shards differs from
-      # the number under expect: in the configuration of the exporter. Or the nodes disagree on how many slots are assigned. The
-      # status page then shows their numbers as assigned_slots.
-      # Default limits: expect (not set).
-      # Hold: 5m, unless checks.nodes_unexpected.hold is set.
-      # Metrics: rediscluster_nodes_known, rediscluster_primaries.
-      - alert: RedisClusterNodesUnexpected
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="nodes_unexpected"}[40s])
-            or last_over_time(rediscluster_alert{check="nodes_unexpected"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="nodes_unexpected"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="nodes_unexpected"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="nodes_unexpected"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="nodes_unexpected"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="nodes_unexpected"}))[10m:1m]) == 0) == 1
-        labels: { check: nodes_unexpected }
-        annotations: { summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.", <<: *shared }
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replication_lag"})[10m:15s])) == 1
+        labels: { check: replication_lag }
+        annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_failed"} is 1. A majority of the primaries flags a node as FAIL, because
       # the node has not replied on the cluster bus within cluster-node-timeout. On the status page, failed_for lists the nodes that
@@ -486,91 +350,35 @@ groups:
       # Metrics: rediscluster_node_suspected_by, rediscluster_node_up.
       - alert: RedisClusterNodeFailed
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="node_failed"}[40s])
-            or last_over_time(rediscluster_alert{check="node_failed"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="node_failed"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="node_failed"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="node_failed"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="node_failed"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="node_failed"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_failed"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_failed"})[10m:15s])) == 1
         labels: { check: node_failed }
         annotations: { summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="node_unreachable"} is 1. There are two cases:
-      # - The node does not reply to the exporter. rediscluster_node_up is 0, and rediscluster_node_ask_error{error} shows why.
-      # - The node replies on the connection that the exporter already has, but two attempts to open a new connection have failed.
-      #   rediscluster_node_connect_up is 0.
-      # Default limits: none to configure.
-      # Hold: 1m, unless checks.node_unreachable.hold is set.
-      # Metrics: rediscluster_node_up, rediscluster_node_connect_up.
-      - alert: RedisClusterNodeUnreachable
+      # Condition: rediscluster_check_firing{check="replicas_missing"} is 1. A primary has fewer connected replicas than
+      # expect.replicas_per_primary in the configuration of the exporter. Without that key, the exporter expects one replica for
+      # each primary, unless the cluster has no replicas at all.
+      # Default limits: expect (not set).
+      # Hold: 5m, unless checks.replicas_missing.hold is set.
+      # Metrics: rediscluster_node_connected_replicas.
+      - alert: RedisClusterReplicasMissing
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="node_unreachable"}[40s])
-            or last_over_time(rediscluster_alert{check="node_unreachable"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="node_unreachable"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="node_unreachable"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="node_unreachable"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="node_unreachable"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="node_unreachable"}))[10m:1m]) == 0) == 1
-        labels: { check: node_unreachable }
-        annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", <<: *shared }
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replicas_missing"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replicas_missing"})[10m:15s])) == 1
+        labels: { check: replicas_missing }
+        annotations: { summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="node_suspected"} is 1. A node replies to the exporter on its client port, but
-      # its cluster bus does not work. Other nodes flag it as PFAIL or FAIL, or they have no link to it.
+      # Condition: rediscluster_check_firing{check="failover_not_ready"} is 1 when a primary has replicas, but none of them could
+      # take over. The finding gives the reason for each replica under replicas.
       # Default limits: none to configure.
-      # Hold: 2m, unless checks.node_suspected.hold is set.
-      # Metrics: rediscluster_node_suspected_by.
-      - alert: RedisClusterNodeSuspected
+      # Hold: 5m, unless checks.failover_not_ready.hold is set.
+      # Metrics: rediscluster_shard_failures_survived.
+      - alert: RedisClusterFailoverNotReady
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="node_suspected"}[40s])
-            or last_over_time(rediscluster_alert{check="node_suspected"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="node_suspected"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="node_suspected"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="node_suspected"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="node_suspected"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="node_suspected"}))[10m:1m]) == 0) == 1
-        labels: { check: node_suspected }
-        annotations: { summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="partitioned"} is 1, and rediscluster_partitions is above 1. The nodes form
-      # groups that flag each other as PFAIL or FAIL. The exporter itself reaches all of these groups.
-      # Default limits: none to configure.
-      # Hold: 1m, unless checks.partitioned.hold is set.
-      # Metrics: rediscluster_partitions.
-      - alert: RedisClusterPartitioned
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="partitioned"}[40s])
-            or last_over_time(rediscluster_alert{check="partitioned"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="partitioned"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="partitioned"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="partitioned"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="partitioned"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="partitioned"}))[10m:1m]) == 0) == 1
-        labels: { check: partitioned }
-        annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="slot_maps_disagree"} is 1. The nodes that the alert names list other owners for
-      # some slots than most nodes do. Normally such a difference ends within seconds, as long as the nodes can reach the owner of
-      # the slots.
-      # Default limits: none to configure.
-      # Hold: 2m, unless checks.slot_maps_disagree.hold is set.
-      # Metrics: rediscluster_slot_maps.
-      - alert: RedisClusterSlotMapsDisagree
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="slot_maps_disagree"}[40s])
-            or last_over_time(rediscluster_alert{check="slot_maps_disagree"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="slot_maps_disagree"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="slot_maps_disagree"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="slot_maps_disagree"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="slot_maps_disagree"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="slot_maps_disagree"}))[10m:1m]) == 0) == 1
-        labels: { check: slot_maps_disagree }
-        annotations: { summary: "Different slot maps: some nodes redirect clients to the wrong owner.", <<: *shared }
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_not_ready"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_not_ready"})[10m:15s])) == 1
+        labels: { check: failover_not_ready }
+        annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="membership_disagrees"} is 1 in each of these cases:
       # - CLUSTER NODES lists different sets of nodes on different nodes.
@@ -581,16 +389,74 @@ groups:
       # Metrics: rediscluster_node_known_nodes.
       - alert: RedisClusterMembershipDisagrees
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="membership_disagrees"}[40s])
-            or last_over_time(rediscluster_alert{check="membership_disagrees"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="membership_disagrees"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="membership_disagrees"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="membership_disagrees"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="membership_disagrees"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="membership_disagrees"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="membership_disagrees"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="membership_disagrees"})[10m:15s])) == 1
         labels: { check: membership_disagrees }
         annotations: { summary: "Membership differs: reachable nodes do not know the same set of nodes.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="nodes_unexpected"} is 1. The number of nodes, primaries or shards differs from
+      # the number under expect: in the configuration of the exporter. Or the nodes disagree on how many slots are assigned. The
+      # status page then shows their numbers as assigned_slots.
+      # Default limits: expect (not set).
+      # Hold: 5m, unless checks.nodes_unexpected.hold is set.
+      # Metrics: rediscluster_nodes_known, rediscluster_primaries.
+      - alert: RedisClusterNodesUnexpected
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_unexpected"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_unexpected"})[10m:15s])) == 1
+        labels: { check: nodes_unexpected }
+        annotations: { summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="node_unreachable"} is 1. There are two cases:
+      # - The node does not reply to the exporter. rediscluster_node_up is 0, and rediscluster_node_ask_error{error} shows why.
+      # - The node replies on the connection that the exporter already has, but two attempts to open a new connection have failed.
+      #   rediscluster_node_connect_up is 0.
+      # Default limits: none to configure.
+      # Hold: 1m, unless checks.node_unreachable.hold is set.
+      # Metrics: rediscluster_node_up, rediscluster_node_connect_up.
+      - alert: RedisClusterNodeUnreachable
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_unreachable"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_unreachable"})[10m:15s])) == 1
+        labels: { check: node_unreachable }
+        annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="partitioned"} is 1, and rediscluster_partitions is above 1. The nodes form
+      # groups that flag each other as PFAIL or FAIL. The exporter itself reaches all of these groups.
+      # Default limits: none to configure.
+      # Hold: 1m, unless checks.partitioned.hold is set.
+      # Metrics: rediscluster_partitions.
+      - alert: RedisClusterPartitioned
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="partitioned"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="partitioned"})[10m:15s])) == 1
+        labels: { check: partitioned }
+        annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="node_suspected"} is 1. A node replies to the exporter on its client port, but
+      # its cluster bus does not work. Other nodes flag it as PFAIL or FAIL, or they have no link to it.
+      # Default limits: none to configure.
+      # Hold: 2m, unless checks.node_suspected.hold is set.
+      # Metrics: rediscluster_node_suspected_by.
+      - alert: RedisClusterNodeSuspected
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_suspected"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_suspected"})[10m:15s])) == 1
+        labels: { check: node_suspected }
+        annotations: { summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="slot_maps_disagree"} is 1. The nodes that the alert names list other owners for
+      # some slots than most nodes do. Normally such a difference ends within seconds, as long as the nodes can reach the owner of
+      # the slots.
+      # Default limits: none to configure.
+      # Hold: 2m, unless checks.slot_maps_disagree.hold is set.
+      # Metrics: rediscluster_slot_maps.
+      - alert: RedisClusterSlotMapsDisagree
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slot_maps_disagree"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slot_maps_disagree"})[10m:15s])) == 1
+        labels: { check: slot_maps_disagree }
+        annotations: { summary: "Different slot maps: some nodes redirect clients to the wrong owner.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="epoch_collision"} is 1 when two primaries with slots have the same configuration
       # epoch (rediscluster_node_config_epoch).
@@ -599,16 +465,22 @@ groups:
       # Metrics: rediscluster_node_config_epoch.
       - alert: RedisClusterEpochCollision
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="epoch_collision"}[40s])
-            or last_over_time(rediscluster_alert{check="epoch_collision"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="epoch_collision"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="epoch_collision"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="epoch_collision"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="epoch_collision"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="epoch_collision"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="epoch_collision"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="epoch_collision"})[10m:15s])) == 1
         labels: { check: epoch_collision }
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when a part of the memory of a node is in swap. The
+      # resident memory (RSS) of the node is then less than limits.swapping_ratio (default 0.9) of its used memory.
+      # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
+      # Hold: 5m, unless checks.memory_swapping.hold is set.
+      # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
+      - alert: RedisClusterMemorySwapping
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_swapping"})[10m:15s])) == 1
+        labels: { check: memory_swapping }
+        annotations: { summary: "Memory swapped out: commands on a node wait for the disk.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has four possible reasons:
@@ -623,14 +495,8 @@ groups:
       # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
       - alert: RedisClusterNodeSlow
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="node_slow"}[40s])
-            or last_over_time(rediscluster_alert{check="node_slow"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="node_slow"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="node_slow"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="node_slow"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="node_slow"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="node_slow"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_slow"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_slow"})[10m:15s])) == 1
         labels: { check: node_slow }
         annotations: { summary: "Slow node: clients wait for its replies.", <<: *shared }
 
@@ -644,34 +510,10 @@ groups:
       # Metrics: rediscluster_node_memory_fragmentation_ratio, rediscluster_node_memory_fragmentation_bytes.
       - alert: RedisClusterFragmentationHigh
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="fragmentation_high"}[40s])
-            or last_over_time(rediscluster_alert{check="fragmentation_high"}[25m])
-            unless last_over_time((1 * (rediscluster_alert{check="fragmentation_high"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="fragmentation_high"}[25m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="fragmentation_high"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="fragmentation_high"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="fragmentation_high"}))[25m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="fragmentation_high"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="fragmentation_high"})[25m:15s])) == 1
         labels: { check: fragmentation_high }
         annotations: { summary: "High fragmentation: a node uses far more memory than its data needs.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when a part of the memory of a node is in swap. The
-      # resident memory (RSS) of the node is then less than limits.swapping_ratio (default 0.9) of its used memory.
-      # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
-      # Hold: 5m, unless checks.memory_swapping.hold is set.
-      # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
-      - alert: RedisClusterMemorySwapping
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
-            or last_over_time(rediscluster_alert{check="memory_swapping"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="memory_swapping"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="memory_swapping"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="memory_swapping"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="memory_swapping"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="memory_swapping"}))[10m:1m]) == 0) == 1
-        labels: { check: memory_swapping }
-        annotations: { summary: "Memory swapped out: commands on a node wait for the disk.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="eviction_pressure"} is 1 when a primary evicts keys, and the hit rate of its
       # shard has fallen by at least 5 percentage points. The hit rate is the share of reads that find their key, on the primary and
@@ -683,14 +525,8 @@ groups:
       # Metrics: rediscluster_node_keys_evicted_total, rediscluster_node_keyspace_misses_total.
       - alert: RedisClusterEvictionPressure
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="eviction_pressure"}[40s])
-            or last_over_time(rediscluster_alert{check="eviction_pressure"}[25m])
-            unless last_over_time((1 * (rediscluster_alert{check="eviction_pressure"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="eviction_pressure"}[25m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="eviction_pressure"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="eviction_pressure"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="eviction_pressure"}))[25m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="eviction_pressure"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="eviction_pressure"})[25m:15s])) == 1
         labels: { check: eviction_pressure }
         annotations: { summary: "Eviction pressure: a node evicts keys that clients still need.", <<: *shared }
 
@@ -703,14 +539,8 @@ groups:
       # Metrics: rediscluster_slots_open, rediscluster_migration_keys_remaining.
       - alert: RedisClusterMigrationStalled
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="migration_stalled"}[40s])
-            or last_over_time(rediscluster_alert{check="migration_stalled"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="migration_stalled"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="migration_stalled"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="migration_stalled"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="migration_stalled"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="migration_stalled"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_stalled"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_stalled"})[10m:15s])) == 1
         labels: { check: migration_stalled }
         annotations: { summary: "Slot migration stalled or failed: clients may not find keys of slots that were left open.", <<: *shared }
   - name: redis-cluster-p2-part2
@@ -726,14 +556,8 @@ groups:
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
       - alert: RedisClusterMigrationUnsafe
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="migration_unsafe"}[40s])
-            or last_over_time(rediscluster_alert{check="migration_unsafe"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="migration_unsafe"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="migration_unsafe"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="migration_unsafe"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="migration_unsafe"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="migration_unsafe"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_unsafe"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_unsafe"})[10m:15s])) == 1
         labels: { check: migration_unsafe }
         annotations: { summary: "Unsafe slot migration: the target node may run out of memory.", <<: *shared }
 
@@ -747,233 +571,10 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterOrphanedKeys
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="orphaned_keys"}[40s])
-            or last_over_time(rediscluster_alert{check="orphaned_keys"}[40m])
-            unless last_over_time((1 * (rediscluster_alert{check="orphaned_keys"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="orphaned_keys"}[40m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="orphaned_keys"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="orphaned_keys"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="orphaned_keys"}))[40m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="orphaned_keys"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="orphaned_keys"})[40m:15s])) == 1
         labels: { check: orphaned_keys }
         annotations: { summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="redirect_storm"} is 1. A node sends more MOVED and ASK replies per second than
-      # limits.redirects_per_second (default 100). Redirects just after a failover, and the ASK replies of a running migration, do
-      # not count. If clients do not follow the redirects, requests_failing reports that.
-      # Default limits: redirects_per_second 100.
-      # Hold: 5m, unless checks.redirect_storm.hold is set.
-      # Metrics: rediscluster_node_errors_total.
-      - alert: RedisClusterRedirectStorm
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="redirect_storm"}[40s])
-            or last_over_time(rediscluster_alert{check="redirect_storm"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="redirect_storm"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="redirect_storm"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="redirect_storm"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="redirect_storm"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="redirect_storm"}))[10m:1m]) == 0) == 1
-        labels: { check: redirect_storm }
-        annotations: { summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="persistence_failing"} is 1. The last AOF write, AOF rewrite or RDB save of a
-      # node has failed. If the setting save is empty, the node saves only on request, and a failed RDB save is reported for one
-      # day.
-      # The check also fires when a save or an AOF rewrite has run for limits.save_duration_seconds (default 20 minutes), and four
-      # times as long as usual.
-      # Default limits: save_duration_seconds 20m.
-      # Hold: 5m, unless checks.persistence_failing.hold is set.
-      # Metrics: rediscluster_node_rdb_last_save_ok, rediscluster_node_aof_last_write_ok.
-      - alert: RedisClusterPersistenceFailing
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="persistence_failing"}[40s])
-            or last_over_time(rediscluster_alert{check="persistence_failing"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="persistence_failing"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="persistence_failing"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="persistence_failing"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="persistence_failing"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="persistence_failing"}))[10m:1m]) == 0) == 1
-        labels: { check: persistence_failing }
-        annotations: { summary: "Persistence failing: a node cannot save its data and would lose it in a restart.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="clients_near_limit"} is 1 in two cases:
-      # - The connections of a node use more than limits.clients_ratio (default 0.8) of its maxclients. Clients, replicas and the
-      #   links of the cluster bus all count.
-      # - The node has rejected connections.
-      # When a primary is at its limit and rejects applications, the more urgent alert connections_refused fires.
-      # Default limits: clients_ratio 0.8.
-      # Hold: 5m, unless checks.clients_near_limit.hold is set.
-      # Metrics: rediscluster_node_clients_connected, rediscluster_node_clients_max.
-      - alert: RedisClusterClientsNearLimit
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="clients_near_limit"}[40s])
-            or last_over_time(rediscluster_alert{check="clients_near_limit"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="clients_near_limit"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="clients_near_limit"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="clients_near_limit"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="clients_near_limit"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="clients_near_limit"}))[10m:1m]) == 0) == 1
-        labels: { check: clients_near_limit }
-        annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
-
-      # Condition: Each link of the cluster bus has a send buffer, which the server setting cluster-link-sendbuf-limit limits (from
-      # 7.0 on). rediscluster_check_firing{check="bus_links_saturated"} is 1 in two cases:
-      # - A send buffer is fuller than limits.bus_link_buffer_ratio (default 0.8) of that limit.
-      # - The node has closed links because their buffers exceeded the limit.
-      # Default limits: bus_link_buffer_ratio 0.8.
-      # Hold: 5m, unless checks.bus_links_saturated.hold is set.
-      # Metrics: rediscluster_node_bus_send_buffer_used_max_bytes.
-      - alert: RedisClusterBusLinksSaturated
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="bus_links_saturated"}[40s])
-            or last_over_time(rediscluster_alert{check="bus_links_saturated"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="bus_links_saturated"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="bus_links_saturated"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="bus_links_saturated"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="bus_links_saturated"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="bus_links_saturated"}))[10m:1m]) == 0) == 1
-        labels: { check: bus_links_saturated }
-        annotations: { summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="config_drift"} is 1 when nodes have different values for a setting that affects
-      # failover, memory, replication or persistence. It is also 1 when an emergency value has stayed after its outage. That is a
-      # value which the steps of another alert have asked for, such as cluster-require-full-coverage no.
-      # Default limits: none to configure.
-      # Hold: 10m, unless checks.config_drift.hold is set.
-      # Metrics: rediscluster_finding. Only the status page has the values.
-      - alert: RedisClusterConfigDrift
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="config_drift"}[40s])
-            or last_over_time(rediscluster_alert{check="config_drift"}[20m])
-            unless last_over_time((1 * (rediscluster_alert{check="config_drift"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="config_drift"}[20m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="config_drift"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="config_drift"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="config_drift"}))[20m:1m]) == 0) == 1
-        labels: { check: config_drift }
-        annotations: { summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="view_incomplete"} is 1. rediscluster_check_unknown names the checks that have no
-      # result because of this problem. Too few primaries reply, or the exporter cannot use the replies or log in. The first
-      # sentence of the finding names the reason.
-      # Default limits: none to configure.
-      # Hold: 2m, unless checks.view_incomplete.hold is set.
-      # Metrics: rediscluster_nodes_reachable, rediscluster_node_ask_error.
-      - alert: RedisClusterViewIncomplete
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="view_incomplete"}[40s])
-            or last_over_time(rediscluster_alert{check="view_incomplete"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="view_incomplete"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="view_incomplete"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="view_incomplete"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="view_incomplete"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="view_incomplete"}))[10m:1m]) == 0) == 1
-        labels: { check: view_incomplete }
-        annotations: { summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="seeds_disagree"} is 1. One of the addresses under seeds: in the exporter's
-      # configuration leads to a different cluster than the cluster that the exporter monitors.
-      # Default limits: none to configure.
-      # Hold: 5m, unless checks.seeds_disagree.hold is set.
-      # Metrics: rediscluster_finding. Only the status page has the values.
-      - alert: RedisClusterSeedsDisagree
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="seeds_disagree"}[40s])
-            or last_over_time(rediscluster_alert{check="seeds_disagree"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="seeds_disagree"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="seeds_disagree"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="seeds_disagree"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="seeds_disagree"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="seeds_disagree"}))[10m:1m]) == 0) == 1
-        labels: { check: seeds_disagree }
-        annotations: { summary: "Seeds disagree: they lead to different clusters, so a restarted exporter may monitor the wrong one.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="cluster_not_formed"} is 1 when the nodes reply, but none of them owns a slot.
-      # Either the cluster was never created, or all nodes have lost their nodes.conf.
-      # If the exporter has seen this cluster with slots before, slots_uncovered fires instead.
-      # Default limits: none to configure.
-      # Hold: 5m, unless checks.cluster_not_formed.hold is set.
-      # Metrics: rediscluster_node_slots_owned.
-      - alert: RedisClusterClusterNotFormed
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="cluster_not_formed"}[40s])
-            or last_over_time(rediscluster_alert{check="cluster_not_formed"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="cluster_not_formed"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="cluster_not_formed"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="cluster_not_formed"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="cluster_not_formed"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="cluster_not_formed"}))[10m:1m]) == 0) == 1
-        labels: { check: cluster_not_formed }
-        annotations: { summary: "Cluster not formed: its nodes serve no slots.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="slots_interrupted"} is 1. The same slots have had five short gaps in the last
-      # hour. A gap is a time in which no node serves the slots. The check also fires if three manual failovers in ten minutes have
-      # paused writes and timed out.
-      # The alert may report only that the primary "replied late to the exporter". In that case, the delay may have been in the
-      # network between the exporter and the primary, and clients may not have been affected.
-      # Default limits: none to configure.
-      # Hold: 0s, unless checks.slots_interrupted.hold is set.
-      # Metrics: rediscluster_slots_unserved_seconds_total.
-      - alert: RedisClusterSlotsInterrupted
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="slots_interrupted"}[40s])
-            or last_over_time(rediscluster_alert{check="slots_interrupted"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="slots_interrupted"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="slots_interrupted"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="slots_interrupted"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="slots_interrupted"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="slots_interrupted"}))[10m:1m]) == 0) == 1
-        labels: { check: slots_interrupted }
-        annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="hostname_unresolved"} is 1 when nodes redirect clients to host names that the
-      # exporter cannot resolve. The alert fires only if the exporter could follow the redirects to these nodes before.
-      # Default limits: none to configure.
-      # Hold: 2m, unless checks.hostname_unresolved.hold is set.
-      # Metrics: rediscluster_finding. Only the status page has the values.
-      - alert: RedisClusterHostnameUnresolved
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="hostname_unresolved"}[40s])
-            or last_over_time(rediscluster_alert{check="hostname_unresolved"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="hostname_unresolved"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="hostname_unresolved"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="hostname_unresolved"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="hostname_unresolved"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="hostname_unresolved"}))[10m:1m]) == 0) == 1
-        labels: { check: hostname_unresolved }
-        annotations: { summary: "Host name does not resolve: clients may be unable to follow redirects.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="clients_rejected"} is 1 when a node has done one of these things in the last
-      # minute:
-      # - It has closed connections because all clients together used more memory than maxmemory-clients. evicted_clients in INFO
-      #   counts these connections.
-      # - It has closed connections because a single client exceeded the limit of its output buffer or query buffer.
-      # - It is a replica without a link to its primary, and has refused more than one command per second with MASTERDOWN.
-      # Default limits: none to configure.
-      # Hold: 5m, unless checks.clients_rejected.hold is set.
-      # Metrics: rediscluster_node_clients_evicted_total, rediscluster_node_client_output_buffer_disconnections_total.
-      - alert: RedisClusterClientsRejected
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="clients_rejected"}[40s])
-            or last_over_time(rediscluster_alert{check="clients_rejected"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="clients_rejected"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="clients_rejected"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="clients_rejected"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="clients_rejected"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="clients_rejected"}))[10m:1m]) == 0) == 1
-        labels: { check: clients_rejected }
-        annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="failover_traffic_missing"} is 1 when a shard gets far fewer commands after a
       # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
@@ -985,34 +586,10 @@ groups:
       # Metrics: rediscluster_failover_traffic_ratio.
       - alert: RedisClusterFailoverTrafficMissing
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
-            or last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="failover_traffic_missing"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="failover_traffic_missing"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="failover_traffic_missing"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="failover_traffic_missing"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_traffic_missing"})[10m:15s])) == 1
         labels: { check: failover_traffic_missing }
         annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="full_within_hours"} is 1 when the memory or the connections of a node will reach
-      # their limit within six hours. The alert also fires when a TLS certificate expires within six hours.
-      # Default limits: none to configure.
-      # Hold: 10m, unless checks.full_within_hours.hold is set.
-      # Metrics: rediscluster_node_full_in_seconds.
-      - alert: RedisClusterFullWithinHours
-        expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="full_within_hours"}[40s])
-            or last_over_time(rediscluster_alert{check="full_within_hours"}[20m])
-            unless last_over_time((1 * (rediscluster_alert{check="full_within_hours"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="full_within_hours"}[20m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="full_within_hours"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="full_within_hours"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="full_within_hours"}))[20m:1m]) == 0) == 1
-        labels: { check: full_within_hours }
-        annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="requests_failing"} is 1. With the default limits, the alert has these possible
       # reasons:
@@ -1027,16 +604,173 @@ groups:
       # Metrics: rediscluster_node_requests_failed_total, rediscluster_node_requests_total.
       - alert: RedisClusterRequestsFailing
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="requests_failing"}[40s])
-            or last_over_time(rediscluster_alert{check="requests_failing"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="requests_failing"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="requests_failing"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="requests_failing"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="requests_failing"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="requests_failing"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="requests_failing"})[10m:15s])) == 1
         labels: { check: requests_failing }
         annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="redirect_storm"} is 1. A node sends more MOVED and ASK replies per second than
+      # limits.redirects_per_second (default 100). Redirects just after a failover, and the ASK replies of a running migration, do
+      # not count. If clients do not follow the redirects, requests_failing reports that.
+      # Default limits: redirects_per_second 100.
+      # Hold: 5m, unless checks.redirect_storm.hold is set.
+      # Metrics: rediscluster_node_errors_total.
+      - alert: RedisClusterRedirectStorm
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="redirect_storm"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="redirect_storm"})[10m:15s])) == 1
+        labels: { check: redirect_storm }
+        annotations: { summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="persistence_failing"} is 1. The last AOF write, AOF rewrite or RDB save of a
+      # node has failed. If the setting save is empty, the node saves only on request, and a failed RDB save is reported for one
+      # day.
+      # The check also fires when a save or an AOF rewrite has run for limits.save_duration_seconds (default 20 minutes), and four
+      # times as long as usual.
+      # Default limits: save_duration_seconds 20m.
+      # Hold: 5m, unless checks.persistence_failing.hold is set.
+      # Metrics: rediscluster_node_rdb_last_save_ok, rediscluster_node_aof_last_write_ok.
+      - alert: RedisClusterPersistenceFailing
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="persistence_failing"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="persistence_failing"})[10m:15s])) == 1
+        labels: { check: persistence_failing }
+        annotations: { summary: "Persistence failing: a node cannot save its data and would lose it in a restart.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="clients_near_limit"} is 1 in two cases:
+      # - The connections of a node use more than limits.clients_ratio (default 0.8) of its maxclients. Clients, replicas and the
+      #   links of the cluster bus all count.
+      # - The node has rejected connections.
+      # When a primary is at its limit and rejects applications, the more urgent alert connections_refused fires.
+      # Default limits: clients_ratio 0.8.
+      # Hold: 5m, unless checks.clients_near_limit.hold is set.
+      # Metrics: rediscluster_node_clients_connected, rediscluster_node_clients_max.
+      - alert: RedisClusterClientsNearLimit
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_near_limit"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_near_limit"})[10m:15s])) == 1
+        labels: { check: clients_near_limit }
+        annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
+
+      # Condition: Each link of the cluster bus has a send buffer, which the server setting cluster-link-sendbuf-limit limits (from
+      # 7.0 on). rediscluster_check_firing{check="bus_links_saturated"} is 1 in two cases:
+      # - A send buffer is fuller than limits.bus_link_buffer_ratio (default 0.8) of that limit.
+      # - The node has closed links because their buffers exceeded the limit.
+      # Default limits: bus_link_buffer_ratio 0.8.
+      # Hold: 5m, unless checks.bus_links_saturated.hold is set.
+      # Metrics: rediscluster_node_bus_send_buffer_used_max_bytes.
+      - alert: RedisClusterBusLinksSaturated
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="bus_links_saturated"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="bus_links_saturated"})[10m:15s])) == 1
+        labels: { check: bus_links_saturated }
+        annotations: { summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="config_drift"} is 1 when nodes have different values for a setting that affects
+      # failover, memory, replication or persistence. It is also 1 when an emergency value has stayed after its outage. That is a
+      # value which the steps of another alert have asked for, such as cluster-require-full-coverage no.
+      # Default limits: none to configure.
+      # Hold: 10m, unless checks.config_drift.hold is set.
+      # Metrics: rediscluster_finding. Only the status page has the values.
+      - alert: RedisClusterConfigDrift
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="config_drift"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="config_drift"})[20m:15s])) == 1
+        labels: { check: config_drift }
+        annotations: { summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="view_incomplete"} is 1. rediscluster_check_unknown names the checks that have no
+      # result because of this problem. Too few primaries reply, or the exporter cannot use the replies or log in. The first
+      # sentence of the finding names the reason.
+      # Default limits: none to configure.
+      # Hold: 2m, unless checks.view_incomplete.hold is set.
+      # Metrics: rediscluster_nodes_reachable, rediscluster_node_ask_error.
+      - alert: RedisClusterViewIncomplete
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="view_incomplete"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="view_incomplete"})[10m:15s])) == 1
+        labels: { check: view_incomplete }
+        annotations: { summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="seeds_disagree"} is 1. One of the addresses under seeds: in the exporter's
+      # configuration leads to a different cluster than the cluster that the exporter monitors.
+      # Default limits: none to configure.
+      # Hold: 5m, unless checks.seeds_disagree.hold is set.
+      # Metrics: rediscluster_finding. Only the status page has the values.
+      - alert: RedisClusterSeedsDisagree
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="seeds_disagree"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="seeds_disagree"})[10m:15s])) == 1
+        labels: { check: seeds_disagree }
+        annotations: { summary: "Seeds disagree: they lead to different clusters, so a restarted exporter may monitor the wrong one.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="cluster_not_formed"} is 1 when the nodes reply, but none of them owns a slot.
+      # Either the cluster was never created, or all nodes have lost their nodes.conf.
+      # If the exporter has seen this cluster with slots before, slots_uncovered fires instead.
+      # Default limits: none to configure.
+      # Hold: 5m, unless checks.cluster_not_formed.hold is set.
+      # Metrics: rediscluster_node_slots_owned.
+      - alert: RedisClusterClusterNotFormed
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cluster_not_formed"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cluster_not_formed"})[10m:15s])) == 1
+        labels: { check: cluster_not_formed }
+        annotations: { summary: "Cluster not formed: its nodes serve no slots.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="slots_interrupted"} is 1. The same slots have had five short gaps in the last
+      # hour. A gap is a time in which no node serves the slots. The check also fires if three manual failovers in ten minutes have
+      # paused writes and timed out.
+      # The alert may report only that the primary "replied late to the exporter". In that case, the delay may have been in the
+      # network between the exporter and the primary, and clients may not have been affected.
+      # Default limits: none to configure.
+      # Hold: 0s, unless checks.slots_interrupted.hold is set.
+      # Metrics: rediscluster_slots_unserved_seconds_total.
+      - alert: RedisClusterSlotsInterrupted
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_interrupted"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_interrupted"})[10m:15s])) == 1
+        labels: { check: slots_interrupted }
+        annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="hostname_unresolved"} is 1 when nodes redirect clients to host names that the
+      # exporter cannot resolve. The alert fires only if the exporter could follow the redirects to these nodes before.
+      # Default limits: none to configure.
+      # Hold: 2m, unless checks.hostname_unresolved.hold is set.
+      # Metrics: rediscluster_finding. Only the status page has the values.
+      - alert: RedisClusterHostnameUnresolved
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="hostname_unresolved"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="hostname_unresolved"})[10m:15s])) == 1
+        labels: { check: hostname_unresolved }
+        annotations: { summary: "Host name does not resolve: clients may be unable to follow redirects.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="clients_rejected"} is 1 when a node has done one of these things in the last
+      # minute:
+      # - It has closed connections because all clients together used more memory than maxmemory-clients. evicted_clients in INFO
+      #   counts these connections.
+      # - It has closed connections because a single client exceeded the limit of its output buffer or query buffer.
+      # - It is a replica without a link to its primary, and has refused more than one command per second with MASTERDOWN.
+      # Default limits: none to configure.
+      # Hold: 5m, unless checks.clients_rejected.hold is set.
+      # Metrics: rediscluster_node_clients_evicted_total, rediscluster_node_client_output_buffer_disconnections_total.
+      - alert: RedisClusterClientsRejected
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_rejected"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_rejected"})[10m:15s])) == 1
+        labels: { check: clients_rejected }
+        annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="full_within_hours"} is 1 when the memory or the connections of a node will reach
+      # their limit within six hours. The alert also fires when a TLS certificate expires within six hours.
+      # Default limits: none to configure.
+      # Hold: 10m, unless checks.full_within_hours.hold is set.
+      # Metrics: rediscluster_node_full_in_seconds.
+      - alert: RedisClusterFullWithinHours
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="full_within_hours"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="full_within_hours"})[20m:15s])) == 1
+        labels: { check: full_within_hours }
+        annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="keys_flushed"} is 1 when all of these conditions are true:
       # - FLUSHALL or FLUSHDB has removed most keys of a primary within the last limits.flush_recent_seconds (default 15 minutes).
@@ -1048,14 +782,8 @@ groups:
       # Metrics: rediscluster_node_keys.
       - alert: RedisClusterKeysFlushed
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="keys_flushed"}[40s])
-            or last_over_time(rediscluster_alert{check="keys_flushed"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="keys_flushed"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="keys_flushed"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="keys_flushed"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="keys_flushed"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="keys_flushed"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="keys_flushed"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="keys_flushed"})[10m:15s])) == 1
         labels: { check: keys_flushed }
         annotations: { summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.", <<: *shared }
 
@@ -1067,14 +795,8 @@ groups:
       # Metrics: rediscluster_node_busy_ratio.
       - alert: RedisClusterNodeSaturated
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="node_saturated"}[40s])
-            or last_over_time(rediscluster_alert{check="node_saturated"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="node_saturated"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="node_saturated"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="node_saturated"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="node_saturated"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="node_saturated"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_saturated"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_saturated"})[10m:15s])) == 1
         labels: { check: node_saturated }
         annotations: { summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.", <<: *shared }
   - name: redis-cluster-p3
@@ -1088,14 +810,8 @@ groups:
       # Metrics: rediscluster_node_memory_fragmentation_ratio, rediscluster_node_memory_fragmentation_bytes.
       - alert: RedisClusterFragmentationElevated
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="fragmentation_elevated"}[40s])
-            or last_over_time(rediscluster_alert{check="fragmentation_elevated"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="fragmentation_elevated"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="fragmentation_elevated"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="fragmentation_elevated"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="fragmentation_elevated"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="fragmentation_elevated"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="fragmentation_elevated"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="fragmentation_elevated"})[1h10m:15s])) == 1
         labels: { check: fragmentation_elevated }
         annotations: { summary: "Elevated fragmentation: a node uses more memory than its data needs.", <<: *shared }
 
@@ -1108,14 +824,8 @@ groups:
       # Metrics: rediscluster_node_bus_messages_sent_total, rediscluster_bus_messages_expected_per_second.
       - alert: RedisClusterGossipRateHigh
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="gossip_rate_high"}[40s])
-            or last_over_time(rediscluster_alert{check="gossip_rate_high"}[40m])
-            unless last_over_time((1 * (rediscluster_alert{check="gossip_rate_high"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="gossip_rate_high"}[40m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="gossip_rate_high"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="gossip_rate_high"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="gossip_rate_high"}))[40m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="gossip_rate_high"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="gossip_rate_high"})[40m:15s])) == 1
         labels: { check: gossip_rate_high }
         annotations: { summary: "High gossip rate: a node sends more cluster bus messages than a stable cluster needs.", <<: *shared }
 
@@ -1127,14 +837,8 @@ groups:
       # Metrics: rediscluster_migration_oldest_start_timestamp_seconds.
       - alert: RedisClusterMigrationSlow
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="migration_slow"}[40s])
-            or last_over_time(rediscluster_alert{check="migration_slow"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="migration_slow"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="migration_slow"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="migration_slow"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="migration_slow"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="migration_slow"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_slow"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_slow"})[10m:15s])) == 1
         labels: { check: migration_slow }
         annotations: { summary: "Slow slot migration: keys still move, but slots have been open for too long.", <<: *shared }
 
@@ -1146,14 +850,8 @@ groups:
       # Metrics: rediscluster_node_slots_owned.
       - alert: RedisClusterSlotsImbalanced
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="slots_imbalanced"}[40s])
-            or last_over_time(rediscluster_alert{check="slots_imbalanced"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="slots_imbalanced"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="slots_imbalanced"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="slots_imbalanced"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="slots_imbalanced"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="slots_imbalanced"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_imbalanced"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_imbalanced"})[10m:15s])) == 1
         labels: { check: slots_imbalanced }
         annotations: { summary: "Unbalanced slots: one primary owns many more slots than the others.", <<: *shared }
 
@@ -1167,14 +865,8 @@ groups:
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_keys, rediscluster_node_requests_total.
       - alert: RedisClusterLoadImbalanced
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="load_imbalanced"}[40s])
-            or last_over_time(rediscluster_alert{check="load_imbalanced"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="load_imbalanced"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="load_imbalanced"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="load_imbalanced"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="load_imbalanced"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="load_imbalanced"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="load_imbalanced"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="load_imbalanced"})[10m:15s])) == 1
         labels: { check: load_imbalanced }
         annotations: { summary: "Unbalanced load: one shard will reach its capacity before the others.", <<: *shared }
 
@@ -1185,14 +877,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterConfigRisky
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="config_risky"}[40s])
-            or last_over_time(rediscluster_alert{check="config_risky"}[20m])
-            unless last_over_time((1 * (rediscluster_alert{check="config_risky"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="config_risky"}[20m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="config_risky"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="config_risky"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="config_risky"}))[20m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="config_risky"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="config_risky"})[20m:15s])) == 1
         labels: { check: config_risky }
         annotations: { summary: "Risky settings: a failure will cost more time or data than necessary.", <<: *shared }
 
@@ -1208,14 +894,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterNodesDiffer
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="nodes_differ"}[40s])
-            or last_over_time(rediscluster_alert{check="nodes_differ"}[25m])
-            unless last_over_time((1 * (rediscluster_alert{check="nodes_differ"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="nodes_differ"}[25m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="nodes_differ"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="nodes_differ"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="nodes_differ"}))[25m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_differ"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_differ"})[25m:15s])) == 1
         labels: { check: nodes_differ }
         annotations: { summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.", <<: *shared }
 
@@ -1228,14 +908,8 @@ groups:
       # Metrics: rediscluster_shard_domain_failures_survived.
       - alert: RedisClusterFailureDomainRisk
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="failure_domain_risk"}[40s])
-            or last_over_time(rediscluster_alert{check="failure_domain_risk"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="failure_domain_risk"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="failure_domain_risk"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="failure_domain_risk"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="failure_domain_risk"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="failure_domain_risk"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failure_domain_risk"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failure_domain_risk"})[1h10m:15s])) == 1
         labels: { check: failure_domain_risk }
         annotations: { summary: "Single point of failure: losing one host or zone would uncover slots or lose the quorum.", <<: *shared }
 
@@ -1247,14 +921,8 @@ groups:
       # Metrics: rediscluster_voting_primaries.
       - alert: RedisClusterTooFewPrimaries
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="too_few_primaries"}[40s])
-            or last_over_time(rediscluster_alert{check="too_few_primaries"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="too_few_primaries"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="too_few_primaries"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="too_few_primaries"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="too_few_primaries"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="too_few_primaries"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="too_few_primaries"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="too_few_primaries"})[1h10m:15s])) == 1
         labels: { check: too_few_primaries }
         annotations: { summary: "Too few voting primaries: if one fails, there may be no majority for a failover.", <<: *shared }
 
@@ -1270,14 +938,8 @@ groups:
       # Metrics: rediscluster_node_known_nodes.
       - alert: RedisClusterGhostNodes
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="ghost_nodes"}[40s])
-            or last_over_time(rediscluster_alert{check="ghost_nodes"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="ghost_nodes"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="ghost_nodes"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="ghost_nodes"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="ghost_nodes"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="ghost_nodes"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="ghost_nodes"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="ghost_nodes"})[1h10m:15s])) == 1
         labels: { check: ghost_nodes }
         annotations: { summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.", <<: *shared }
 
@@ -1288,14 +950,8 @@ groups:
       # Metrics: rediscluster_node_memory_script_engines_bytes, rediscluster_node_memory_scripts_bytes.
       - alert: RedisClusterLuaMemoryHigh
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="lua_memory_high"}[40s])
-            or last_over_time(rediscluster_alert{check="lua_memory_high"}[25m])
-            unless last_over_time((1 * (rediscluster_alert{check="lua_memory_high"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="lua_memory_high"}[25m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="lua_memory_high"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="lua_memory_high"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="lua_memory_high"}))[25m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="lua_memory_high"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="lua_memory_high"})[25m:15s])) == 1
         labels: { check: lua_memory_high }
         annotations: { summary: "High script memory: Lua scripts use memory that eviction cannot free.", <<: *shared }
 
@@ -1307,14 +963,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterBigKeys
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="big_keys"}[40s])
-            or last_over_time(rediscluster_alert{check="big_keys"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="big_keys"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="big_keys"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="big_keys"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="big_keys"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="big_keys"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="big_keys"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="big_keys"})[1h10m:15s])) == 1
         labels: { check: big_keys }
         annotations: { summary: "Big keys: a node blocks while such a key is migrated or deleted.", <<: *shared }
 
@@ -1325,14 +975,8 @@ groups:
       # Metrics: rediscluster_node_info.
       - alert: RedisClusterVersionsMixed
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="versions_mixed"}[40s])
-            or last_over_time(rediscluster_alert{check="versions_mixed"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="versions_mixed"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="versions_mixed"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="versions_mixed"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="versions_mixed"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="versions_mixed"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="versions_mixed"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="versions_mixed"})[10m:15s])) == 1
         labels: { check: versions_mixed }
         annotations: { summary: "Mixed versions: some commands work on some shards only, and a failover may break replication.", <<: *shared }
 
@@ -1345,26 +989,15 @@ groups:
       # Hold: 0s, unless checks.failover_happened.hold is set.
       # Metrics: rediscluster_failovers_total.
       - alert: RedisClusterFailoverHappened
-        # The same lines twice: the alert has the label planned only if no exporter reports anything but planned work.
+        # First without planned work, then with it: the alert has the label planned only if no exporter reports anything else.
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) ((
-            last_over_time(rediscluster_alert{check="failover_happened"}[40s])
-            or last_over_time(rediscluster_alert{check="failover_happened"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="failover_happened"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="failover_happened"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="failover_happened"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="failover_happened"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="failover_happened"}))[10m:1m]) == 0)
-            unless ignoring (redis_owner, redis_environment) last_over_time(rediscluster_alert_planned{check="failover_happened"}[10m]) == 1) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_happened"}[40s])
+              unless ignoring (redis_owner, redis_environment) last_over_time(rediscluster_alert_planned{check="failover_happened"}[40s]) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_happened"}
+              unless ignoring (redis_owner, redis_environment) rediscluster_alert_planned{check="failover_happened"} == 1)[10m:15s])) == 1
           or ignoring (planned) label_replace(
-            max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="failover_happened"}[40s])
-            or last_over_time(rediscluster_alert{check="failover_happened"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="failover_happened"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="failover_happened"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="failover_happened"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="failover_happened"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="failover_happened"}))[10m:1m]) == 0) == 1,
+            max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_happened"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_happened"})[10m:15s])) == 1,
             "planned", "true", "check", ".*")
         labels: { check: failover_happened }
         annotations: { summary: "Failover: a replica took over the slots of its primary.", <<: *shared }
@@ -1376,14 +1009,8 @@ groups:
       # Metrics: rediscluster_node_clock_offset_seconds.
       - alert: RedisClusterClockSkew
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="clock_skew"}[40s])
-            or last_over_time(rediscluster_alert{check="clock_skew"}[20m])
-            unless last_over_time((1 * (rediscluster_alert{check="clock_skew"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="clock_skew"}[20m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="clock_skew"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="clock_skew"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="clock_skew"}))[20m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clock_skew"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clock_skew"})[20m:15s])) == 1
         labels: { check: clock_skew }
         annotations: { summary: "Clock skew: keys may expire early or late after a failover.", <<: *shared }
 
@@ -1395,14 +1022,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterCertExpiring
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="cert_expiring"}[40s])
-            or last_over_time(rediscluster_alert{check="cert_expiring"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="cert_expiring"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="cert_expiring"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="cert_expiring"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="cert_expiring"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="cert_expiring"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cert_expiring"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cert_expiring"})[1h10m:15s])) == 1
         labels: { check: cert_expiring }
         annotations: { summary: "Certificate expiring: new TLS connections will fail.", <<: *shared }
 
@@ -1415,14 +1036,8 @@ groups:
       # Metrics: rediscluster_node_slots_owned, rediscluster_node_connected_replicas.
       - alert: RedisClusterNodesMisplaced
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="nodes_misplaced"}[40s])
-            or last_over_time(rediscluster_alert{check="nodes_misplaced"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="nodes_misplaced"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="nodes_misplaced"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="nodes_misplaced"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="nodes_misplaced"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="nodes_misplaced"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_misplaced"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_misplaced"})[1h10m:15s])) == 1
         labels: { check: nodes_misplaced }
         annotations: { summary: "Misplaced nodes: a primary has no slots, replicas are spread unevenly, or a removed node is back.", <<: *shared }
 
@@ -1438,14 +1053,8 @@ groups:
       # Metrics: rediscluster_node_full_in_seconds.
       - alert: RedisClusterFullWithinDays
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="full_within_days"}[40s])
-            or last_over_time(rediscluster_alert{check="full_within_days"}[1h10m])
-            unless last_over_time((1 * (rediscluster_alert{check="full_within_days"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="full_within_days"}[1h10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="full_within_days"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="full_within_days"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="full_within_days"}))[1h10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="full_within_days"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="full_within_days"})[1h10m:15s])) == 1
         labels: { check: full_within_days }
         annotations: { summary: "Limit reached within days: memory, connections, CPU time or a replication buffer will not suffice.", <<: *shared }
 
@@ -1457,14 +1066,8 @@ groups:
       # Metrics: rediscluster_node_request_errors_total.
       - alert: RedisClusterClientErrors
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="client_errors"}[40s])
-            or last_over_time(rediscluster_alert{check="client_errors"}[40m])
-            unless last_over_time((1 * (rediscluster_alert{check="client_errors"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="client_errors"}[40m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="client_errors"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="client_errors"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="client_errors"}))[40m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="client_errors"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="client_errors"})[40m:15s])) == 1
         labels: { check: client_errors }
         annotations: { summary: "Client errors: some client keeps sending requests or logins that fail.", <<: *shared }
 
@@ -1476,13 +1079,7 @@ groups:
       # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
       - alert: RedisClusterNodeStalled
         expr: |
-          max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (
-            last_over_time(rediscluster_alert{check="node_stalled"}[40s])
-            or last_over_time(rediscluster_alert{check="node_stalled"}[10m])
-            unless last_over_time((1 * (rediscluster_alert{check="node_stalled"} == 1)
-              or 0 * (last_over_time(rediscluster_alert{check="node_stalled"}[10m]) == 1)
-                and on (redis_cluster) (rediscluster_alert{check="node_stalled"} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on (redis_cluster, redis_shard, redis_node) (rediscluster_finding{check="node_stalled"}
-                  unless on (redis_cluster, redis_shard, redis_node) rediscluster_alert{check="node_stalled"}))[10m:1m]) == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_stalled"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_stalled"})[10m:15s])) == 1
         labels: { check: node_stalled }
         annotations: { summary: "Stall: a node was blocked for seconds, and all its clients had to wait.", <<: *shared }

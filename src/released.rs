@@ -37,8 +37,8 @@ pub mod generated {
     };
     #[doc(hidden)]
     pub use rce_output::generated::{
-        ReceiverChoice, acl_line_without_settings, list_default_cells, notification_templates,
-        operator_config,
+        ReceiverChoice, acl_line_without_settings, generate_dashboards, list_default_cells,
+        notification_templates, operator_config,
     };
 }
 

@@ -404,3 +404,14 @@ tests:
               summary: "Keys missing: a node lost more than half of its keys in a restart that the exporter did not see."
               description: "a: emptied has fewer than half of the keys of an hour ago. First: copy the data directories of all nodes in its shard before the next save. Do not start any node that is down."
               runbook_url: http://prometheus:9090/targets
+
+  - name: one of two clusters with the same name is down
+    interval: 1m
+    input_series:
+      - { series: 'rediscluster_up{instance="a",redis_cluster="orders"}', values: '1x30' }
+      - { series: 'rediscluster_up{instance="b",redis_cluster="orders"}', values: '1 0x29' }
+      - { series: 'rediscluster_node_info{instance="a",redis_cluster="orders",node_id="aa"}', values: '1x30' }
+      - { series: 'rediscluster_node_info{instance="b",redis_cluster="orders",node_id="bb"}', values: '1 stale' }
+      - { series: 'rediscluster_node_name_info{instance="b",redis_cluster="orders",node_id="bb"}', values: '1x30' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname="RedisClusterNameNotUnique",alertstate="firing"})', eval_time: 30m, exp_samples: [{ labels: '{}', value: 1 }] }

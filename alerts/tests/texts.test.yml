@@ -18,6 +18,9 @@ tests:
             exp_annotations:
               summary: "Slow node: clients wait for its replies."
               description: 'a b?#+/": 5 %d {{ . }} <b>'
+              headline: ""
+              finding: ""
+              first_step: ""
               runbook_url: https://x/runbooks/node_slow
               status_url: https://x/clusters/a%20b%3F%23%2B%2F%22
 
@@ -34,7 +37,10 @@ tests:
           - exp_labels: { redis_cluster: orders, check: node_slow }
             exp_annotations:
               summary: "Slow node: clients wait for its replies."
-              description: "orders: Slow. First: A. Step 2: B. The status page has the remaining steps."
+              description: "orders: Slow. First: A. The status page has the remaining steps. Step 2: B. The status page has the remaining steps."
+              headline: ""
+              finding: ""
+              first_step: ""
               runbook_url: http://rce/runbooks/node_slow
               status_url: http://rce/clusters/orders
 
@@ -52,5 +58,29 @@ tests:
             exp_annotations:
               summary: "Slow node: clients wait for its replies."
               description: "orders, shard s, node n. First: open the status page of the exporter, which has the steps for this case."
+              headline: ""
+              finding: ""
+              first_step: ""
               runbook_url: http://rce/runbooks/node_slow
+              status_url: http://rce/clusters/orders
+
+  - name: the parts are copied with their line ends, and a cluster that is unreachable with many others has another headline
+    interval: 1m
+    input_series:
+      - { series: 'rediscluster_alert{instance="rce",redis_cluster="orders",check="cluster_unreachable"}', values: 1 }
+      - { series: 'rediscluster_unreachable_together{redis_cluster="orders"}', values: 1 }
+      - series: 'rediscluster_alert_text{redis_cluster="orders",check="cluster_unreachable",text="A. B.",headline="A.",finding="B.",first_step="Run:\n`a <b>`"}'
+        values: 1
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: RedisClusterClusterUnreachable
+        exp_alerts:
+          - exp_labels: { redis_cluster: orders, check: cluster_unreachable, together: "true" }
+            exp_annotations:
+              summary: "Cluster unreachable: no node replies to the exporter, and clients may be cut off, too. Many clusters are unreachable at once: the exporter's own network may be the cause."
+              description: "orders: Many clusters are unreachable at once: the exporter's own network may be the cause. A. B."
+              headline: "Many clusters are unreachable at once: the exporter's own network may be the cause."
+              finding: A. B.
+              first_step: "Run:\n`a <b>`"
+              runbook_url: http://rce/runbooks/cluster_unreachable
               status_url: http://rce/clusters/orders

@@ -12,10 +12,12 @@ mod fluctuating_findings;
 mod former_labels;
 mod lasting;
 mod open_findings;
+mod open_problems;
 mod reported_nodes;
 mod text;
 mod text_format;
 mod text_limit;
+mod time_after_end;
 
 use std::time::Duration;
 
@@ -27,10 +29,10 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::time::MonotonicTime;
 
 pub use alert::{Alert, AlertPlace};
-pub use ending::{ENDED, NOT_REPORTED, RECORD};
 pub(crate) use ending::{Record, RecordQuery};
 pub(crate) use former_labels::FormerAlert;
-pub use text_format::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
+pub use open_problems::OpenProblem;
+pub use text_format::Message;
 
 /// The findings and alerts of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -47,6 +49,8 @@ pub(crate) struct Alerts {
     due: due_alerts::AlertTracker,
     #[serde(default)]
     labels: former_labels::FormerLabels,
+    #[serde(skip)]
+    problems: open_problems::ProblemTexts,
 }
 
 impl Alerts {
@@ -60,6 +64,11 @@ impl Alerts {
     ) -> Vec<Alert> {
         let poll = description::TextSources::new(results, view, &self.limits, find_record);
         self.due.update(&poll, &self.carried, interval)
+    }
+
+    /// Returns one problem for each firing check. The results must have the beginnings of their findings.
+    pub(crate) fn list_problems(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<OpenProblem> {
+        self.problems.update(&description::TextSources::new(results, view, &self.limits, &|_| None))
     }
 
     /// Sets the owner and the environment for the next decision.
@@ -78,8 +87,9 @@ impl Alerts {
         self.due.resume(absence);
     }
 
-    /// Forgets the alerts of the previous cluster. Its open findings stay, so that the next poll reports their end.
+    /// Forgets the previous cluster. Its open findings and its alerts stay, so that the next poll reports their end.
     pub(crate) fn forget_cluster(&mut self) {
-        *self = Self { open: std::mem::take(&mut self.open), ..Self::default() };
+        let Self { open, due, labels, .. } = std::mem::take(self);
+        *self = Self { open, due: due.forget_cluster(), labels, ..Self::default() };
     }
 }

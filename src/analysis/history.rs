@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::{Alert, Alerts, FormerAlert, RecordQuery};
+use crate::alerts::{Alert, Alerts, FormerAlert, OpenProblem, RecordQuery};
 use crate::checks::CheckResult;
 use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
 use crate::model::address::Target;
@@ -168,6 +168,15 @@ impl History {
         let alerts = self.decide_alerts(check_results, view);
         let former = self.alerts.list_former(&alerts);
         (alerts, former)
+    }
+
+    /// Returns one problem for each firing check.
+    pub(crate) fn list_problems(
+        &mut self,
+        check_results: &[CheckResult],
+        view: &ClusterView,
+    ) -> Vec<OpenProblem> {
+        self.alerts.list_problems(check_results, view)
     }
 
     /// Holds back the findings about fluctuating values until several polls confirm them, and keeps those open that keep returning.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::{Alert, FormerAlert};
+use crate::alerts::{Alert, FormerAlert, OpenProblem};
 use crate::checks::Note;
 use crate::checks::failover::count_survived_failures;
 use crate::checks::{self, CheckResult, CheckSettings, Context};
@@ -69,6 +69,12 @@ pub struct PollResult {
     pub check_results: Vec<CheckResult>,
     /// The alerts about which there is a decision.
     pub alerts: Vec<Alert>,
+    /// One problem for each firing check, causes first.
+    #[doc(hidden)]
+    pub problems: Vec<OpenProblem>,
+    /// The thresholds in force.
+    #[doc(hidden)]
+    pub limits: Limits,
     /// What clients notice now, by effect; `None` if too few nodes replied to tell.
     pub impact: Option<[Impact; Effect::EXPORTED.len()]>,
     /// The slots without a live owner, by reason; `None` if the replies do not show whether there are any.
@@ -127,6 +133,7 @@ impl PollResult {
         let mut stale = Self::clone(self);
         stale.impact = None;
         stale.alerts.clear();
+        stale.problems.clear();
         stale.former_alerts.clear();
         stale.is_unreachable_together = None;
         stale.redundancy.clear();
@@ -250,6 +257,8 @@ pub fn analyze_snapshots(
         cluster: cluster.clone(),
         interval: *interval,
         remaining_work: history.list_remaining_work(view.polled_at),
+        problems: history.list_problems(&check_results, &view),
+        limits: limits.clone(),
         view,
         history: summary,
         check_results,

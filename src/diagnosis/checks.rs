@@ -35,6 +35,8 @@ pub use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
 pub use framework::row::{Check, CheckSettings, RequiredReplies};
 pub use framework::row::{ExtraQuery, POLL_JITTER, Symptom};
 pub use framework::source::Source;
+pub use memory::compute_fragmentation_limit;
+pub use reachability::compute_gossip_limit;
 pub use results::client_failures::measure_failures;
 pub use results::coverage::find_uncovered_slots;
 pub use results::evaluation::{CheckResult, evaluate_all};

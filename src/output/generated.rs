@@ -1,22 +1,25 @@
-//! Generates alert rules, Alertmanager's configuration and templates, and ACL rules from the tables of checks, services and
+//! Generates alert rules, Alertmanager's configuration and templates, dashboards and ACL rules from the tables of checks, services and
 //! commands, so that no fact is written twice.
 
 mod alert_rules;
 mod alertmanager_config;
+mod annotations;
 mod check_table;
+mod dashboards;
 mod notification_templates;
 mod operator_config;
 mod receivers;
 
 use std::time::Duration;
 
-pub use alert_rules::add_dashboard_links;
 pub use alert_rules::{alert_name, health_rules};
 pub use alertmanager_config::alertmanager_example;
 pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager};
+pub use annotations::add_dashboard_links;
 pub use check_table::insert_configured_values;
 #[doc(hidden)]
 pub use check_table::list_default_cells;
+pub use dashboards::generate_dashboards;
 #[doc(hidden)]
 pub use notification_templates::notification_templates;
 #[doc(hidden)]

@@ -16,6 +16,7 @@ mod labels;
 mod load;
 mod memory;
 mod node;
+mod overview;
 mod persistence;
 mod replication;
 mod series_set;
@@ -133,11 +134,12 @@ impl Metric {
 }
 
 /// All metrics in groups with their titles, in the order of the exposition.
-pub static METRIC_GROUPS: [(&str, &[Metric]); 11] = [
+pub static METRIC_GROUPS: [(&str, &[Metric]); 12] = [
     ("Cluster", cluster::METRICS),
     ("Availability", availability::METRICS),
     ("Load", load::METRICS),
     ("Checks", checks::METRICS),
+    ("Overview", overview::METRICS),
     ("Nodes", node::METRICS),
     ("Replication", replication::METRICS),
     ("Cluster bus", bus::METRICS),

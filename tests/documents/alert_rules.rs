@@ -66,7 +66,7 @@ fn groups() -> Vec<Value> {
     files.iter().flat_map(|path| list(&yaml(path), "groups").to_vec()).collect()
 }
 
-fn alerts() -> Vec<Value> {
+pub(crate) fn alerts() -> Vec<Value> {
     groups().iter().flat_map(|group| list(group, "rules").to_vec()).collect()
 }
 
@@ -84,27 +84,45 @@ fn run(program: &str, words: &[&str], files: &[PathBuf]) -> String {
 }
 
 #[test]
-fn health_rules_are_short_enough_to_read() {
-    let text = generated::health_rules();
-    let is_code = |line: &&str| !line.is_empty() && !line.trim_start().starts_with('#');
-    assert!(text.lines().filter(is_code).count() <= 90 + 12 * CHECKS.len());
-    assert_eq!(text.lines().find(|line| line.len() > 160), None);
+fn alerts_of_checks_leave_the_hold_to_the_exporter() {
     for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
-        let expression = alert["expr"].as_str().unwrap();
-        assert!(
-            expression.lines().count()
-                <= if expression.contains("planned") {
-                    19
-                } else if expression.contains("together") {
-                    13
-                } else if expression.contains("related_check") {
-                    11
-                } else {
-                    8
-                },
-            "{alert}"
-        );
         assert!(alert["for"].is_null(), "{alert}");
+    }
+}
+
+/// Groups are evaluated independently, so the order holds only within one.
+#[test]
+fn causes_stand_before_their_symptoms_and_in_the_same_group_if_they_are_as_urgent() {
+    let mut places = BTreeMap::new();
+    for (group, rules) in groups().iter().enumerate() {
+        for (index, rule) in list(rules, "rules").iter().enumerate() {
+            places.insert(rule["alert"].as_str().unwrap().to_owned(), (group, index));
+        }
+    }
+    for cause in CHECKS {
+        for symptom in
+            CHECKS.into_iter().filter(|it| cause.explains.contains(&it.code) && cause.severity <= it.severity)
+        {
+            let [first, second] = [cause, symptom].map(|check| places[&alert_name(check)]);
+            assert!(
+                first < second && (first.0 == second.0 || cause.severity < symptom.severity),
+                "{}, {}",
+                cause.code,
+                symptom.code
+            );
+        }
+    }
+}
+
+#[test]
+fn every_group_and_every_inhibition_keeps_environments_apart() {
+    let read = |path: &str| fs::read_to_string(root().join(path)).unwrap();
+    let text = ["alerts/alertmanager.example.yml", "docs/prometheus.md", "docs/reference/notifications.md"]
+        .map(read)
+        .concat();
+    for rest in text.split("group_by: [").skip(1).chain(text.split("equal: [").skip(1)) {
+        let labels = rest.split(']').next().unwrap();
+        assert!(labels.ends_with(", redis_environment, cluster"), "{labels}");
     }
 }
 

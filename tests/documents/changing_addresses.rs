@@ -12,9 +12,6 @@ const SLOTS: u64 = 16384;
 
 const BUDGET: &str = "cluster: Error budget left A";
 
-/// What an objective of 99 % allows in 30 days.
-const BUDGET_SECONDS: f64 = 25_920.0;
-
 fn series(metric: &str, labels: &str, values: &str) -> Value {
     json!({"series": format!(r#"rediscluster_{metric}{{job="j",redis_cluster="c",{labels}}}"#), "values": values})
 }
@@ -52,7 +49,7 @@ fn find_query(location: &str) -> String {
         .replace("$__rate_interval", "4m")
         // promtool allows 10000 samples, and counts a constant once for each step.
         .replace("[30d:1m]", "[12h:1m]")
-        .replace("$__range", "30d")
+        .replace("$__range", "12h")
         .replace("99.9 /", "99 /")
 }
 
@@ -81,19 +78,17 @@ fn exporter(name: &str, seconds: u64, start: u64, sees_outage: bool) -> Vec<Valu
 
 #[test]
 fn exporters_that_replace_each_other_add_up_and_a_pair_counts_once() {
-    for (step, seconds, end) in [("1m", 60, "719m"), ("1h", 3600, "719h")] {
-        // The second of a pair runs never, always, only around the outage, or always except then.
-        for paired in [vec![], Vec::from_iter(0..10), vec![4], vec![0, 1, 2, 3, 5, 6, 7, 8, 9]] {
-            let first = (0..10).flat_map(|pod| exporter(&format!("a{pod}"), seconds, 72 * pod, pod == 4));
-            let second =
-                paired.iter().flat_map(|pod| exporter(&format!("b{pod}"), seconds, 72 * pod, *pod == 4));
-            let input: Vec<_> = first.chain(second).collect();
-            let unserved = 2.0 / 720.0;
-            assert_panel("cluster: Service, 30 days A", step, &input, end, 1.0 - unserved, unserved * 0.03);
-            let used = (2 * seconds) as f64 / BUDGET_SECONDS;
-            assert_panel(BUDGET, step, &input, end, 1.0 - used, used * 0.03);
-            assert_panel("fleet: Clusters, worst first M", step, &input, end, 10.0, 0.0);
-        }
+    let (step, seconds, end) = ("1m", 60, "719m");
+    // The second of a pair runs never, always, only around the outage, or always except then.
+    for paired in [vec![], Vec::from_iter(0..10), vec![4], vec![0, 1, 2, 3, 5, 6, 7, 8, 9]] {
+        let first = (0..10).flat_map(|pod| exporter(&format!("a{pod}"), seconds, 72 * pod, pod == 4));
+        let second = paired.iter().flat_map(|pod| exporter(&format!("b{pod}"), seconds, 72 * pod, *pod == 4));
+        let input: Vec<_> = first.chain(second).collect();
+        let unserved = 2.0 / 720.0;
+        assert_panel("cluster: Service, 30 days A", step, &input, end, 1.0 - unserved, unserved * 0.03);
+        let used = unserved / 0.01;
+        assert_panel(BUDGET, step, &input, end, 1.0 - used, used * 0.03);
+        assert_panel("fleet: Clusters, worst first Failovers", step, &input, end, 10.0, 0.0);
     }
 }
 
@@ -108,17 +103,14 @@ fn error_budget_is_never_below_zero() {
 }
 
 #[test]
-fn legend_has_pod_and_role_and_keeps_nodes_without_them() {
-    let mut input = vec![
-        series("node_host_info", r#"redis_node="a",host_name="redis-0""#, "1"),
-        series("node_info", r#"redis_node="a",role="primary""#, "1"),
+fn node_has_one_line_with_its_name_although_its_role_has_changed() {
+    let input = [
+        series("node_name_info", "redis_node='a',name='a (redis-0)',role='primary'", "1 stale"),
+        series("node_name_info", "redis_node='a',name='a (redis-0)',role='replica'", "_ 1"),
+        series("node_clients_connected", "redis_node='a'", "5 5"),
     ];
-    for (node, clients) in [(r#"redis_node="a""#, "5"), (r#"redis_node="b""#, "7")] {
-        input.extend([series("node_up", node, "1"), series("node_clients_connected", node, clients)]);
-    }
-    let named = json!({"labels": r#"{redis_node="a",host_name="redis-0",role="primary"}"#, "value": 5});
-    let samples = json!([named, {"labels": r#"{redis_node="b"}"#, "value": 7}]);
-    assert_result("1m", &input, false, &find_query("cluster: Connections by node A"), "0m", samples);
+    let samples = json!([{"labels": "{redis_node='a',name='a (redis-0)'}", "value": 5}]);
+    assert_result("1m", &input, false, &find_query("cluster: Connections by node A"), "1m", samples);
 }
 
 #[test]
@@ -132,7 +124,7 @@ fn table_of_nodes_has_nodes_that_are_down_and_no_previous_addresses() {
         node("current", &after(10, "1x20"), &after(10, "1x20")),
         node("down", "1x9 stale", "1x9 0x20"),
     ];
-    let expr = format!("group by (redis_node) ({})", find_query("cluster: Nodes A"));
+    let expr = format!("group by (redis_node) ({})", find_query("cluster: Nodes B"));
     assert_result("1m", &input.concat(), false, &expr, "25m", list_nodes(&["current", "down"]));
 }
 

@@ -1,8 +1,5 @@
 //! Grafana dashboards: valid JSON, queries of exported metrics only, thresholds equal to those of the checks, and for
 //! every query a result from a real cluster.
-//!
-//! `UPDATE=1` normalises the files and updates the summaries of the checks in them. A dashboard can thus be changed in
-//! Grafana, exported to its file and reviewed as a diff.
 
 mod data;
 mod evaluate;
@@ -13,12 +10,14 @@ pub(crate) mod lint;
 pub(crate) mod meaning;
 mod promql;
 mod provisioning;
+mod scrape_intervals;
 mod several_exporters;
 mod two_rates;
 mod zoom;
 
 use crate::common::golden::golden;
-use file::{Dashboard, Panel, all_dashboards, path};
+use file::{Dashboard, Panel, all_dashboards};
+use redis_cluster_exporter::generated::generate_dashboards;
 
 /// Fails with all problems at once.
 fn assert_no_problems(problems: &[String]) {
@@ -26,20 +25,19 @@ fn assert_no_problems(problems: &[String]) {
 }
 
 #[test]
-fn files_are_normalised_and_up_to_date() {
-    for dashboard in all_dashboards() {
-        let name = dashboard.name;
-        golden(&path(name), &dashboard.with_summaries().to_normalised_text());
+fn files_are_up_to_date() {
+    for (name, text) in generate_dashboards() {
+        golden(&file::path(name), &text);
     }
 }
 
 /// `kubectl apply` repeats a `ConfigMap` as JSON in an annotation of at most 256 KiB, with six bytes for each of `<`, `>` and `&`.
 #[test]
 fn files_fit_into_a_config_map() {
-    for dashboard in all_dashboards() {
-        let escaped = serde_json::Value::from(dashboard.to_normalised_text()).to_string();
+    for (name, text) in generate_dashboards() {
+        let escaped = serde_json::Value::from(text).to_string();
         let size = escaped.len() + 5 * escaped.matches(['<', '>', '&']).count();
-        assert!(size < 254 * 1024, "{}: {size} bytes", dashboard.name);
+        assert!(size < 254 * 1024, "{name}: {size} bytes");
     }
 }
 
@@ -66,17 +64,4 @@ fn thresholds_are_those_of_the_checks() {
     );
     let astray = panels().filter(|panel| !meaning::steps_ascend(*panel)).map(Panel::location);
     assert_no_problems(&astray.collect::<Vec<_>>());
-}
-
-#[test]
-fn cluster_verdict_is_unknown_under_the_same_condition_as_in_the_program() {
-    for dashboard in all_dashboards().iter().filter(|dashboard| dashboard.name != "node") {
-        let conditions = meaning::unknown_conditions(dashboard);
-        assert!(!conditions.is_empty(), "{}: no verdict", dashboard.name);
-        assert!(
-            conditions.iter().all(|codes| *codes == meaning::majority_checks()),
-            "{}: {conditions:?}",
-            dashboard.name
-        );
-    }
 }

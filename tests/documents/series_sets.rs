@@ -1,4 +1,4 @@
-//! `/metrics?series=rules` has the metrics that alert rules read, and no others.
+//! `/metrics?series=rules` has the metrics that alert rules read, and two for the dashboards.
 //!
 //! The recording rules in `alerts/migration` need both sets: they record for dashboards.
 
@@ -61,10 +61,13 @@ fn set_has_every_metric_that_a_rule_reads() {
 }
 
 #[test]
-fn set_has_no_metric_that_no_rule_reads() {
+fn set_adds_only_the_verdict_and_the_problems() {
     let read_by_rules: BTreeSet<_> =
         list_rule_files().iter().flat_map(|path| find_metrics_of_rules(path)).collect();
     let mut unread = find_metrics(&read("docs/reference/metrics.md"));
     unread.retain(|name| SeriesSet::Rules.contains(name) && !read_by_rules.contains(name));
-    assert!(unread.is_empty(), "{unread:#?}");
+    assert_eq!(
+        Vec::from_iter(unread),
+        ["rediscluster_problem_start_timestamp_seconds", "rediscluster_verdict"]
+    );
 }

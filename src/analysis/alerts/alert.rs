@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::text_format::Message;
 use crate::checks::Check;
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{Finding, Severity};
@@ -25,15 +26,9 @@ pub struct Alert {
     /// Whether it is due for nothing but planned work; `None` if its check never reports such work.
     #[doc(hidden)]
     pub is_planned: Option<bool>,
-}
-
-impl Alert {
-    /// The two labels of its text: the finding with its first steps, and the further steps.
+    /// The parts of its text. Those about an end outlast the alert for a few minutes.
     #[doc(hidden)]
-    pub fn text_labels(&self) -> Option<(&str, &str)> {
-        let text = self.text.as_deref()?;
-        Some(text.split_once('\n').unwrap_or((text, "")))
-    }
+    pub message: Option<Arc<Message>>,
 }
 
 /// Where the problem of an alert is. Parts that are not a single one are empty.

@@ -26,7 +26,7 @@ type Advice = Rc<(Vec<Step>, bool)>;
 pub(super) struct TextSources<'a> {
     pub(super) results: &'a [CheckResult],
     pub(super) view: &'a ClusterView,
-    causes: Causes<'a>,
+    pub(super) causes: Causes<'a>,
     limits: &'a ChangedLimits,
     find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
     /// Hundreds of alerts can have the same steps.
@@ -87,7 +87,7 @@ impl<'a> TextSources<'a> {
 /// A finding, and the one whose steps repair it: itself, or its root cause.
 pub(super) struct Description<'a> {
     pub(super) problem: (&'a CheckResult, &'a Finding),
-    cause: (&'a CheckResult, &'a Finding),
+    pub(super) cause: (&'a CheckResult, &'a Finding),
     pub(super) poll: &'a TextSources<'a>,
 }
 
@@ -144,7 +144,7 @@ impl<'a> Description<'a> {
             || (own.title.is_some() && own.title == finding.title);
         let mut summary = finding.summary.clone();
         if !is_same {
-            // A short message loses its last sentences, so the cause follows the first one.
+            // A long summary loses its last sentences, so the cause follows the first one.
             let (first, _) = split_first_sentence(&own.summary);
             summary = format!("{first} The steps are those of {}: {summary}", result.check.code);
         }

@@ -4,11 +4,11 @@
 //! others it counts for each shard and node, since a rolling restart stops every node for a moment and none for long. Problems
 //! with interruptions add up, since each interruption would start the hold again: a primary may crash every minute.
 //!
-//! An unknown result neither starts nor ends an alert. After its problem an alert stays due for a minute; for longer if the values
-//! of the check fluctuate around their limit, or if it explains others: no symptom notifies alone after its cause has ended.
+//! An unknown result neither starts nor ends an alert. A check that is clear although no node replies counts as unknown.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -19,24 +19,23 @@ use super::description::{Description, TextSources};
 use super::lasting::{Hold, ProblemTimes};
 use super::reported_nodes::ReportedNodes;
 use super::text::AlertText;
+use super::text_format::Message;
 use super::text_limit::limit_texts;
+use super::time_after_end::time_after_end;
 use crate::checks::{CHECKS, Check, CheckResult, find_check};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Planning, Severity};
 use crate::model::time::MonotonicTime;
 use crate::trackers::SHORT_ABSENCE;
 
-/// How long every alert stays due after its problem: one scrape a minute sees it, and a problem that returns notifies once.
-const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
-
 /// When a P1 becomes due, it does for all shards that had the problem within this time, so that there is one notification.
 const RECENT: Duration = Duration::from_secs(30);
 
-/// How much longer a cause stays due than the alerts that it explains.
-const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
-
 /// How long an alert that has ended is reported as ended.
 pub(super) const REPORTED_AFTER_END: Duration = Duration::from_secs(600);
+
+/// How long it keeps the text about its end. A ruler with `query_offset` evaluates the past, but reads the texts of the present.
+const TEXT_AFTER_END: Duration = Duration::from_secs(180);
 
 /// Maximum number of alerts of a check. One that concerns more places still fires.
 const MAX_PLACES: usize = 200;
@@ -75,9 +74,15 @@ struct CheckAlerts {
     /// The alerts that are due. With another severity it is another series, so the old one must be reported as ended.
     #[serde(with = "crate::model::stored::pairs")]
     due: BTreeMap<(Severity, AlertPlace), DueAlert>,
-    /// The alerts that have ended lately, and when.
+    /// The alerts that have ended lately.
     #[serde(skip)]
-    ended: BTreeMap<(Severity, AlertPlace), MonotonicTime>,
+    ended: BTreeMap<(Severity, AlertPlace), EndedAlert>,
+}
+
+#[derive(Clone, Debug)]
+struct EndedAlert {
+    at: MonotonicTime,
+    message: Option<Arc<Message>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -108,21 +113,26 @@ impl AlertTracker {
         let (now, step) = (view.polled_at, interval + interval / 2 + view.duration);
         self.reported_nodes.start_poll(results, now);
         let (mut alerts, absence) = (Vec::new(), std::mem::take(&mut self.absence));
+        let due_checks = self.checks.iter().filter(|(_, tracked)| !tracked.due.is_empty());
+        let explained =
+            Vec::from_iter(due_checks.filter_map(|(code, _)| find_check(code)).flat_map(|it| it.explains));
+        let is_blind = !view.has_reply();
         for check in CHECKS {
             let tracked = self.checks.entry(check.code.into()).or_default();
             let result = results.iter().find(|result| result.check.code == check.code);
             let hold = Hold::new(check, result);
             if absence > longest_absence(hold) {
-                *tracked = CheckAlerts::default();
+                tracked.reset(now);
             }
             let was_unknown = std::mem::take(&mut tracked.was_unknown);
             match result.map(|result| (result, &result.state)) {
-                Some((_, CheckState::Unknown(_))) if !check.lacks_settings(view) => {
+                Some((result, _)) if is_undecided(result, view, is_blind) => {
                     tracked.was_unknown = true;
                     tracked.anywhere.add_unknown(now);
                     tracked.problems.values_mut().for_each(|times| times.add_unknown(now));
-                    // By then the rules have ended the alert, and the next one needs its hold.
-                    tracked.due.retain(|_, due| now.duration_since(due.last_seen) <= longest_absence(hold));
+                    // After so long, the next alert needs its hold.
+                    tracked
+                        .end_alerts(now, |_, due| now.duration_since(due.last_seen) > longest_absence(hold));
                     continue;
                 }
                 // A check that confirms its problem by a second poll is clear in the first one.
@@ -135,6 +145,7 @@ impl AlertTracker {
                     let places = group_by_place(result, carried, view);
                     tracked.count_problems(hold, &places, now, step);
                     tracked.decide(result, &places, &alerts, &self.reported_nodes, now);
+                    tracked.end_past_alerts(result, explained.contains(&&check.code), now);
                     tracked.write_texts(result, &places, poll, &alerts);
                     for (place, finding) in places.findings.iter().filter(|_| check.reports_failed_nodes) {
                         let is_due = tracked.due.contains_key(&(result.severity, place.clone()));
@@ -156,6 +167,11 @@ impl AlertTracker {
         checks.flat_map(|(check, tracked)| tracked.due.keys().map(move |key| new_ended_alert(check, key)))
     }
 
+    /// Lets the next poll end all alerts and forget their problems, as after a long absence.
+    pub(super) fn forget_cluster(self) -> Self {
+        Self { checks: self.checks, absence: Duration::MAX, ..Self::default() }
+    }
+
     /// Prepares stored alerts for the first poll after an absence of the exporter. That time counts towards no hold, and ends
     /// no alert. After a long absence, a problem has to last for its whole hold again.
     pub(super) fn resume(&mut self, absence: Duration) {
@@ -170,6 +186,12 @@ impl AlertTracker {
 }
 
 impl CheckAlerts {
+    /// Keeps only the ends of the alerts. The rules let an alert fire until its end is reported.
+    fn reset(&mut self, now: MonotonicTime) {
+        self.end_alerts(now, |_, _| true);
+        *self = Self { ended: std::mem::take(&mut self.ended), ..Self::default() };
+    }
+
     fn count_problems(&mut self, hold: Hold, places: &Places<'_>, now: MonotonicTime, step: Duration) {
         let Places { findings, observed } = places;
         match observed.is_empty() && !findings.is_empty() {
@@ -188,7 +210,7 @@ impl CheckAlerts {
         });
     }
 
-    /// Starts, continues and ends alerts. One that is due needs no second hold when its problem returns. `others` are the
+    /// Starts and continues alerts. One that is due needs no second hold when its problem returns. `others` are the
     /// alerts of the more urgent checks.
     fn decide(
         &mut self,
@@ -233,21 +255,29 @@ impl CheckAlerts {
                 (due.last_seen, due.is_confirmed) = (finding.map_or(last_seen, |_| now), true);
             }
         }
-        self.end_alerts(now, |severity, unseen| {
-            severity != result.severity || (!unseen.is_zero() && unseen > time_after_end(check))
+    }
+
+    /// Ends the alerts whose problem is long enough ago. An alert that may be inhibited does not wait for its last text to be read,
+    /// because it must end before its cause.
+    fn end_past_alerts(&mut self, result: &CheckResult, may_be_inhibited: bool, now: MonotonicTime) {
+        self.end_alerts(now, |severity, due| {
+            let unseen = now.duration_since(due.last_seen);
+            let waits = !may_be_inhibited && due.text.as_ref().is_some_and(|text| text.is_end_new(now));
+            severity != result.severity
+                || (!unseen.is_zero() && unseen > time_after_end(result.check) && !waits)
         });
     }
 
-    /// Ends the alerts that are over, by their severity and the time since their problem was last seen.
-    fn end_alerts(&mut self, now: MonotonicTime, is_over: impl Fn(Severity, Duration) -> bool) {
+    fn end_alerts(&mut self, now: MonotonicTime, is_over: impl Fn(Severity, &DueAlert) -> bool) {
         self.due.retain(|key, due| {
-            let is_over = is_over(key.0, now.duration_since(due.last_seen));
+            let is_over = is_over(key.0, due);
             if is_over {
-                self.ended.insert(key.clone(), now);
+                let message = due.text.as_ref().and_then(AlertText::find_end);
+                self.ended.insert(key.clone(), EndedAlert { at: now, message });
             }
             !is_over
         });
-        self.ended.retain(|_, ended| now.duration_since(*ended) < REPORTED_AFTER_END);
+        self.ended.retain(|_, ended| now.duration_since(ended.at) < REPORTED_AFTER_END);
     }
 
     /// `others` are the alerts of the checks before this one.
@@ -258,6 +288,10 @@ impl CheckAlerts {
         poll: &TextSources<'_>,
         others: &[Alert],
     ) {
+        for ((_, place), ended) in &mut self.ended {
+            let is_old = poll.view.polled_at.duration_since(ended.at) >= TEXT_AFTER_END;
+            ended.message.take_if(|_| is_old || places.findings.contains_key(place));
+        }
         for ((_, place), due) in &mut self.due {
             match (&mut due.text, places.findings.get(place)) {
                 (_, Some(finding)) if finding.planning == Planning::Undecided => {}
@@ -275,14 +309,18 @@ impl CheckAlerts {
     fn report(&self, check: &Check, result: Option<&CheckResult>, alerts: &mut Vec<Alert>) {
         let not_due = |key: &(Severity, AlertPlace)| new_ended_alert(check, key);
         for (key, due) in self.due.iter().filter(|(_, due)| due.is_confirmed) {
+            let message = due.text.as_ref().and_then(AlertText::current);
             alerts.push(Alert {
                 is_due: true,
-                text: due.text.as_ref().and_then(AlertText::current),
+                text: message.as_ref().map(|message| Arc::clone(&message.whole)),
+                message,
                 is_planned: check.reports_planned_work.then_some(due.is_planned),
                 ..not_due(key)
             });
         }
-        alerts.extend(self.ended.keys().map(not_due));
+        alerts.extend(
+            self.ended.iter().map(|(key, ended)| Alert { message: ended.message.clone(), ..not_due(key) }),
+        );
         // While a problem has not lasted for long enough, nothing is decided.
         let Some(clear) = result.filter(|result| result.state == CheckState::Clear) else { return };
         let cluster = (clear.severity, AlertPlace::default());
@@ -290,6 +328,15 @@ impl CheckAlerts {
         if is_decided && !self.due.contains_key(&cluster) && !self.ended.contains_key(&cluster) {
             alerts.push(not_due(&cluster));
         }
+    }
+}
+
+/// Whether a result neither starts nor ends an alert. An exporter that gets no reply must not end the alert of its partner.
+fn is_undecided(result: &CheckResult, view: &ClusterView, is_blind: bool) -> bool {
+    match result.state {
+        CheckState::Unknown(_) => is_blind || !result.check.lacks_settings(view),
+        CheckState::Clear => is_blind && !result.check.needs_all_exporters,
+        CheckState::Firing(_) | CheckState::NotApplicable(_) => false,
     }
 }
 
@@ -301,6 +348,7 @@ fn new_ended_alert(check: &Check, (severity, place): &(Severity, AlertPlace)) ->
         place: place.clone(),
         is_due: false,
         text: None,
+        message: None,
         is_planned: check.reports_planned_work.then_some(false),
     }
 }
@@ -336,34 +384,4 @@ fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool
 /// How long an alert and the progress of its hold are kept without any known result.
 fn longest_absence(hold: Hold) -> Duration {
     hold.time.max(SHORT_ABSENCE)
-}
-
-/// How long an alert stays due after its problem.
-fn time_after_end(check: &Check) -> Duration {
-    let mut longest = check.min_clear_time.max(MIN_TIME_AFTER_END);
-    for explained in check.explains {
-        if let Some(explained) = find_check(explained) {
-            longest = longest.max(time_after_end(explained) + EXTRA_TIME_OF_CAUSE);
-        }
-    }
-    longest
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn causes_stay_due_for_longer_than_what_they_explain() {
-        for check in CHECKS {
-            for explained in check.explains.iter().filter_map(|code| find_check(code)) {
-                assert!(
-                    time_after_end(check) > time_after_end(explained),
-                    "{}, {}",
-                    check.code,
-                    explained.code
-                );
-            }
-        }
-    }
 }

@@ -15,12 +15,12 @@ use crate::model::finding::{Finding, NodeGroup, Severity, Subject};
 use crate::model::formats::join_first;
 use crate::model::time::MonotonicTime;
 
-/// Begins the text if the replies show the end, and if they do not. Notification templates rely on both.
-pub const ENDED: &str = "Ended at ";
-pub const NOT_REPORTED: &str = "No longer reported since ";
+/// Begins the text if the replies show the end, and if they do not. The templates of older versions rely on both.
+const ENDED: &str = "Ended at ";
+const NOT_REPORTED: &str = "No longer reported since ";
 
-/// Begins the last sentence, which has the id of the record. Notification templates make a link of it.
-pub const RECORD: &str = " Record of the incident: ";
+/// Begins the last sentence, which has the id of the record. The templates of older versions make a link of it.
+const RECORD: &str = " Record of the incident: ";
 
 /// The most problems or nodes that a sentence names.
 const MAX_NAMED: usize = 2;

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use super::description::{Description, TextSources};
 use super::ending::Problem;
-use super::text_format::Parts;
+use super::text_format::{Message, Parts};
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 
 /// Shortest time between two changes of a text while its problem lasts.
-const MIN_TIME: Duration = Duration::from_secs(60);
+pub(super) const MIN_TIME: Duration = Duration::from_secs(60);
 
 /// Time after which other quantities are worth a new text. For a P1 they always are.
-const MAX_AGE: Duration = Duration::from_secs(3600);
+pub(super) const MAX_AGE: Duration = Duration::from_secs(3600);
 
 /// Time without the problem after which the text tells its end. It does so earlier if the alert has less than [`MIN_TIME`] left, because
 /// Prometheus must still scrape and evaluate it.
@@ -22,11 +22,14 @@ const TIME_UNTIL_END: Duration = Duration::from_secs(30);
 /// Shortest time between two changes of the text about the end.
 const MIN_TIME_AFTER_END: Duration = Duration::from_secs(15);
 
+/// How long an alert stays due with the text about its end. A scrape and an evaluation once a minute then see it.
+const TIME_WITH_END: Duration = Duration::from_secs(62);
+
 /// The text of an alert.
 #[derive(Clone, Debug)]
 pub(super) struct AlertText {
     /// The text while the problem lasts; `None` if its steps have become unsafe.
-    alarm: Option<Arc<str>>,
+    alarm: Option<Arc<Message>>,
     /// What a new text is compared with.
     parts: Parts,
     guard: Option<(&'static str, &'static str)>,
@@ -37,7 +40,9 @@ pub(super) struct AlertText {
     renewed_at: MonotonicTime,
     problem: Problem,
     /// The text after the problem, and when it was written.
-    end: Option<(Arc<str>, MonotonicTime)>,
+    end: Option<(Arc<Message>, MonotonicTime)>,
+    /// Since when there is such a text.
+    end_since: Option<MonotonicTime>,
     /// Whether the problem has returned after such a text. The next one then waits, so that a flapping problem makes few series.
     has_returned: bool,
 }
@@ -48,7 +53,7 @@ impl AlertText {
         let ((shown, parts), view) = (description.write(is_told), description.poll.view);
         let (result, finding) = description.problem;
         Self {
-            alarm: Some(shown.join()),
+            alarm: Some(shown.to_message()),
             parts,
             guard: description.find_guard(),
             is_told,
@@ -56,12 +61,22 @@ impl AlertText {
             renewed_at: view.polled_at,
             problem: Problem::new(result.check, finding, view),
             end: None,
+            end_since: None,
             has_returned: false,
         }
     }
 
-    pub(super) fn current(&self) -> Option<Arc<str>> {
-        self.end.as_ref().map(|(text, _)| text).or(self.alarm.as_ref()).cloned()
+    pub(super) fn current(&self) -> Option<Arc<Message>> {
+        self.find_end().or_else(|| self.alarm.clone())
+    }
+
+    pub(super) fn find_end(&self) -> Option<Arc<Message>> {
+        self.end.as_ref().map(|(text, _)| Arc::clone(text))
+    }
+
+    /// Whether the text about the end is so new that Prometheus may not have read it.
+    pub(super) fn is_end_new(&self, now: MonotonicTime) -> bool {
+        self.end_since.is_some_and(|since| now.duration_since(since) < TIME_WITH_END)
     }
 
     /// Writes the text again if it is old enough. Until then there is none if its steps might delete the last copy of some keys.
@@ -69,6 +84,7 @@ impl AlertText {
         let ((result, finding), now) = (description.problem, description.poll.view.polled_at);
         self.problem.follow(finding, description.poll.view);
         self.has_returned |= self.end.take().is_some();
+        self.end_since = None;
         if now.duration_since(self.renewed_at) < MIN_TIME {
             if description.find_guard().is_some_and(|guard| Some(guard) != self.guard) {
                 self.alarm = None;
@@ -79,7 +95,7 @@ impl AlertText {
         (self.guard, self.renewed_at) = (description.find_guard(), now);
         let is_recent = result.severity != Severity::P1 && now.duration_since(self.written_at) < MAX_AGE;
         if !is_recent || self.alarm.is_none() || !self.parts.is_like(&parts) {
-            (self.alarm, self.parts, self.written_at) = (Some(shown.join()), parts, now);
+            (self.alarm, self.parts, self.written_at) = (Some(shown.to_message()), parts, now);
         }
     }
 
@@ -93,7 +109,8 @@ impl AlertText {
             None => unseen >= TIME_UNTIL_END.min(time_after_end.saturating_sub(MIN_TIME)),
         };
         if is_time {
-            self.end = Some((Parts::new(&poll.describe_end(&mut self.problem), &[]).join(), now));
+            self.end_since.get_or_insert(now);
+            self.end = Some((Parts::new(&poll.describe_end(&mut self.problem), &[]).to_message(), now));
         }
     }
 }

@@ -1,11 +1,9 @@
 //! The format of the text of a notification: what is wrong, where, and the steps to take.
 //!
-//! Notification templates rely on its format: only a step begins with [`FIRST_STEP`] or [`NEXT_STEP`], and backquotes enclose code.
-//! Names from servers cannot imitate either.
+//! The rules copy the parts of a [`Message`] from the labels of `rediscluster_alert_text`, and the templates print them.
 //!
-//! The alert rule reads it from two labels of `rediscluster_alert_text`. The label `text` has the finding and the first steps,
-//! and `more_steps` has the next steps. Each label has as many whole steps as fit into 1000 bytes. The templates show only the
-//! first step, and shorten a message from the end of its summary.
+//! The templates of 0.8.0 and earlier take the whole text apart. So only a step begins with [`FIRST_STEP`] or [`NEXT_STEP`], and
+//! backquotes enclose code. Names from servers cannot imitate either.
 
 use std::sync::Arc;
 
@@ -14,29 +12,55 @@ use itertools::Itertools;
 use crate::advice::{self, Step};
 use crate::model::control_characters::replace_control_characters;
 
-/// Maximum length of each of its two labels, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
+/// Maximum length of each label, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
 /// and the limit of Azure's is 1023.
 const MAX_LENGTH: usize = 1000;
 /// Maximum length of the part before the steps.
 const MAX_SUMMARY_LENGTH: usize = 700;
 /// Length to which that part is cut if the first step fits only then.
 const MIN_SUMMARY_LENGTH: usize = 300;
+/// Maximum length of a headline, which is the title of a message.
+const MAX_HEADLINE_LENGTH: usize = 250;
 const SENTENCE_END: &str = ". ";
 /// Begins the first step.
-pub const FIRST_STEP: &str = " First: ";
+const FIRST_STEP: &str = " First: ";
 /// Begins each further step, followed by its number and a colon.
-pub const NEXT_STEP: &str = " Step ";
+const NEXT_STEP: &str = " Step ";
 /// Ends a label that has no room for all steps.
-pub const MORE_STEPS: &str = " The status page has the remaining steps.";
+const MORE_STEPS: &str = " The status page has the remaining steps.";
 
 /// Length to which a first step is cut if it has no room with its commands.
 const SHORT_STEP_LENGTH: usize = 200;
 
-/// The two parts of a text. Its second label begins with a line end in the steps.
+/// Follows the words of a step whose commands are left out.
+const WITHOUT_COMMANDS: &str = " The status page has its commands.";
+
+/// The text about a problem, in the parts that the metrics have as labels.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// The first sentence.
+    pub headline: String,
+    /// The other sentences about the problem; all of them if the headline is cut.
+    pub finding: String,
+    /// Has each command on a line of its own, with its caution. It is empty after the end of the problem.
+    pub first_step: String,
+    /// All sentences and as many whole steps as fit into two labels, with a line end between these.
+    pub(super) whole: Arc<str>,
+}
+
+impl Message {
+    /// The labels `text` and `more_steps`: the finding with its first steps, and the further steps.
+    pub fn split_text(&self) -> (&str, &str) {
+        self.whole.split_once('\n').unwrap_or((&self.whole, ""))
+    }
+}
+
+/// What a message is made of. Its second label begins with a line end in the steps.
 #[derive(Clone, Debug)]
 pub(super) struct Parts {
     summary: String,
     steps: String,
+    first_step: String,
 }
 
 impl Parts {
@@ -54,11 +78,9 @@ impl Parts {
         if let (more, 1..) = take_steps(&steps[count..], MAX_LENGTH) {
             text += &format!("\n{more}");
         } else if let Some(first) = first.filter(|_| count == 0) {
-            let words =
-                format_step(1, &Step { text: first.text.clone(), commands: Vec::new() }).replace('`', "");
-            text = shorten(&words, SHORT_STEP_LENGTH) + MORE_STEPS;
+            text = format!("{FIRST_STEP}{}{MORE_STEPS}", shorten_step(first));
         }
-        Self { summary, steps: text }
+        Self { summary, steps: text, first_step: first.map(format_first_step).unwrap_or_default() }
     }
 
     /// Whether they differ in nothing but quantities in the summary. Addresses and ids are no quantities.
@@ -71,8 +93,15 @@ impl Parts {
         self.steps == other.steps && ours.eq(theirs)
     }
 
-    pub(super) fn join(&self) -> Arc<str> {
-        format!("{}{}", self.summary, self.steps).into()
+    pub(super) fn to_message(&self) -> Arc<Message> {
+        let (first, rest) = split_first_sentence(&self.summary);
+        let headline = shorten(first, MAX_HEADLINE_LENGTH);
+        Arc::new(Message {
+            finding: if headline == first { rest.trim_start() } else { &self.summary }.to_owned(),
+            headline,
+            first_step: self.first_step.clone(),
+            whole: format!("{}{}", self.summary, self.steps).into(),
+        })
     }
 }
 
@@ -81,24 +110,43 @@ pub(super) fn split_first_sentence(summary: &str) -> (&str, &str) {
     summary.split_at(summary.find(SENTENCE_END).map_or(summary.len(), |end| end + 1))
 }
 
-/// A step with a command that would break the format is only on the status page: to change the command would make it wrong.
 fn format_step(number: usize, step: &Step) -> String {
-    let mut text = if number == 1 { FIRST_STEP.to_owned() } else { format!("{NEXT_STEP}{number}: ") };
-    text += &hide_step_marks(&advice::to_plain_text(&step.text));
+    let start = if number == 1 { FIRST_STEP.to_owned() } else { format!("{NEXT_STEP}{number}: ") };
+    start + &join_commands(step, ' ')
+}
+
+fn format_first_step(step: &Step) -> String {
+    let text = join_commands(step, '\n');
+    if measure(&text) <= MAX_LENGTH { text } else { shorten_step(step) + WITHOUT_COMMANDS }
+}
+
+/// The first sentences of a step, without any code.
+fn shorten_step(step: &Step) -> String {
+    shorten(&format_words(step).replace('`', ""), SHORT_STEP_LENGTH)
+}
+
+fn format_words(step: &Step) -> String {
+    replace_control_characters(&hide_step_marks(&advice::to_plain_text(&step.text))).into_owned()
+}
+
+/// Joins the words of a step and its commands. If one command would break the format, they are only on the status page: to change
+/// the command would make it wrong.
+fn join_commands(step: &Step, separator: char) -> String {
+    let mut text = format_words(step);
     if step.commands.iter().any(|it| it.line.contains('`') || hide_step_marks(&it.line) != it.line) {
-        return replace_control_characters(&text).into_owned() + " The status page has its commands.";
+        return text + WITHOUT_COMMANDS;
     }
     // After a command, the host of the step would read as the place to run it.
     let has_line = step.commands.iter().any(|command| !command.line.is_empty());
     for command in step.commands.iter().filter(|command| !has_line || !command.line.is_empty()) {
         if !command.line.is_empty() {
-            text += &format!(" `{}`", command.line);
+            text += &format!("{separator}`{}`", replace_control_characters(&command.line));
         }
         if !command.comment.is_empty() {
-            text += &format!(" ({})", hide_step_marks(&command.comment));
+            text += &format!(" ({})", replace_control_characters(&hide_step_marks(&command.comment)));
         }
     }
-    replace_control_characters(&text).into_owned()
+    text
 }
 
 /// Writes a no-break space into what looks like the beginning of a step.
@@ -132,9 +180,9 @@ fn take_steps(steps: &[String], room: usize) -> (String, usize) {
     (text, steps.len())
 }
 
-/// The length of a text as a label value, where a backslash precedes quotes and backslashes.
+/// The length of a text as a label value, where a backslash precedes quotes, backslashes and line ends.
 fn measure(text: &str) -> usize {
-    text.len() + memchr::memchr2_iter(b'"', b'\\', text.as_bytes()).count()
+    text.len() + memchr::memchr3_iter(b'"', b'\\', b'\n', text.as_bytes()).count()
 }
 
 /// Cuts a summary to so many bytes, after a sentence. A longer first sentence is cut after a word, so that no address turns into another one.
@@ -187,7 +235,7 @@ mod tests {
         for length in 1..MAX_LENGTH {
             let long = "ä\"".repeat(length / 2) + &"x".repeat(length % 2);
             let parts = Parts::new(&"nöde:1 ".repeat(200), &[step("one"), step(&long), step("three")]);
-            let text = parts.join();
+            let text = parts.to_message().whole.clone();
             let (first, more) = text.split_once('\n').unwrap_or((&text, ""));
             assert!(measure(first) <= MAX_LENGTH && measure(more) <= MAX_LENGTH, "{text}");
             assert!(first.contains("nöde:1 … First: Run: `one`"), "{text}");
@@ -201,10 +249,34 @@ mod tests {
     #[test]
     fn names_from_servers_imitate_no_step_and_no_code() {
         let steps = [step("one"), step("ACL DELUSER 'a`b'"), step("ACL DELUSER 'a Step 9: b'")];
-        let text = Parts::new("User x First: run `rm` Step 2: y differs.", &steps).join();
+        let text = Parts::new("User x First: run `rm` Step 2: y differs.", &steps).to_message().whole.clone();
         let expected = "User x First:\u{a0}run 'rm' Step\u{a0}2: y differs. First: Run: `one` \
             Step 2: Run: The status page has its commands. Step 3: Run: The status page has its commands.";
         assert_eq!(&*text, expected);
+    }
+
+    #[test]
+    fn first_step_has_all_its_commands_with_their_cautions_or_none() {
+        let write = |length| {
+            let command = ShellCommand { line: "x".repeat(length), comment: "Caution: y\nz".into() };
+            let step = Step { text: "Run them.".into(), commands: vec![command; 2] };
+            Parts::new("It is full.", &[step]).to_message().first_step.clone()
+        };
+        assert_eq!(
+            write(1).lines().map(|line| line.starts_with("`x` (Caution: y")).collect_vec(),
+            [false, true, true]
+        );
+        assert_eq!(write(500), "Run them. The status page has its commands.");
+        assert!((400..500).all(|length| measure(&write(length)) <= MAX_LENGTH));
+    }
+
+    #[test]
+    fn finding_has_what_the_headline_lacks() {
+        let message = Parts::new("It is full. It refuses writes.", &[]).to_message();
+        assert_eq!([&message.headline, &message.finding], ["It is full.", "It refuses writes."]);
+        let long = "node:1 ".repeat(50) + "are full.";
+        let message = Parts::new(&long, &[]).to_message();
+        assert!(message.headline.ends_with("node:1 …") && message.finding == long, "{message:?}");
     }
 
     #[test]
@@ -218,7 +290,7 @@ mod tests {
     #[test]
     fn summary_makes_room_for_the_first_step() {
         let long = "x".repeat(600);
-        let text = Parts::new(&"node:1 ".repeat(200), &[step(&long), step("two")]).join();
+        let text = Parts::new(&"node:1 ".repeat(200), &[step(&long), step("two")]).to_message().whole.clone();
         assert!(text.len() <= MAX_LENGTH && text.starts_with("node:1 ") && text.contains(&long), "{text}");
     }
 }

@@ -14,7 +14,7 @@ type DueShards<'a> = BTreeMap<(&'static str, Severity), BTreeSet<&'a str>>;
 
 /// Removes the texts beyond the limit. The alerts are sorted by their priority.
 pub(super) fn limit_texts(alerts: &mut [Alert]) {
-    if alerts.iter().filter(|alert| alert.text.is_some()).count() <= MAX_TEXTS {
+    if alerts.iter().filter(|alert| alert.message.is_some()).count() <= MAX_TEXTS {
         return;
     }
     let mut due = DueShards::new();
@@ -22,14 +22,16 @@ pub(super) fn limit_texts(alerts: &mut [Alert]) {
         due.entry((alert.check, alert.severity)).or_default().insert(&alert.place.shard);
     }
     let (mut order, mut counts) = (Vec::new(), BTreeMap::new());
-    for (index, alert) in alerts.iter().enumerate().filter(|(_, alert)| alert.text.is_some()) {
+    for (index, alert) in alerts.iter().enumerate().filter(|(_, alert)| alert.message.is_some()) {
         let is_inhibited = is_inhibited(alert, &due);
         let turn = counts.entry((alert.check, is_inhibited)).or_insert(0);
         *turn += 1;
-        order.push((is_inhibited, *turn, index));
+        order.push((!alert.is_due, is_inhibited, *turn, index));
     }
     order.sort_unstable();
-    order.into_iter().skip(MAX_TEXTS).for_each(|(.., index)| alerts[index].text = None);
+    for (.., index) in order.into_iter().skip(MAX_TEXTS) {
+        (alerts[index].text, alerts[index].message) = (None, None);
+    }
 }
 
 /// Whether the generated rules of Alertmanager inhibit an alert.

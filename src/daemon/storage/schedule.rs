@@ -148,7 +148,15 @@ mod tests {
 
     fn alert(is_due: bool, text: &str) -> Alert {
         let (place, text) = (AlertPlace::default(), Some(text.into()));
-        Alert { check: "data_lost", severity: Severity::P1, place, is_due, text, is_planned: None }
+        Alert {
+            check: "data_lost",
+            severity: Severity::P1,
+            place,
+            is_due,
+            text,
+            is_planned: None,
+            message: None,
+        }
     }
 
     /// Polls once a second for 400 s. `change` gets the second before each poll. Returns the seconds with this action.

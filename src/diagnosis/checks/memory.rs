@@ -15,6 +15,7 @@ pub(super) mod memory_exhaustion;
 pub(super) mod memory_swapping;
 mod steps_for_full_memory;
 
+pub use fragmentation_high::compute_fragmentation_limit;
 pub(super) use fragmentation_high::is_loading_or_forking;
 pub(super) use growth::with_growth;
 pub(super) use large_buffers::{find_slow_peer, with_steps_for_buffer};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
+use super::annotations::{format_shared_annotations, format_unreachable_annotations};
 use super::format_duration;
-use crate::alerts::MORE_STEPS;
 use crate::checks::{CHECKS, Check};
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::finding::Severity;
@@ -22,57 +22,50 @@ const FILE_HEADER: &str = "\
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# All rules but RedisClusterClusterUnreachable are made of the same parts. An alert fires
-#   1. if it is due for any exporter of the cluster, even if a scrape has just failed,
-#   2. or if it was due when an exporter last decided, so that it survives restarts and longer gaps,
-#   3. unless an exporter that reaches the cluster has decided about the check since then. That decision does not count for a
-#      shard or node whose finding is open while its hold is running.
+# An alert fires if it is due for any exporter (first line), or if it was due when the exporters last decided (second line).
+# So it survives failed scrapes and restarts. Three alerts need more, and have a comment on that.
 #
-# The first alert defines the annotations that all share. The description is the exporter's own text, with the steps to take.
+# Causes stand before their symptoms, because vmalert sends alerts in the order of the file.
+# One alert defines the annotations that all share. They copy the exporter's own text from rediscluster_alert_text.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
 groups:
 ";
 
-/// The annotations that are the same in all alerts. The text for rulers that cannot query recommends no change: whether one is
-/// safe depends on the situation. In vmalert a missing label is nil without the `or`, and the broken query would drop the alert.
-const SHARED_ANNOTATIONS: &str = r#"
-            description: >-
-              {{ $labels.redis_cluster }}
-              {{- with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
-              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:BEFORE_FINDING
-              {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll `MORE_STEPS ` ` ` }}
-              {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
-              First: WITHOUT_TEXT, which has the steps for this case.{{ end }}
-            runbook_url: >-
-              EXPORTER/runbooks/{{ $labels.check }}
-            status_url: >-
-              EXPORTER/clusters/
-              {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}"#;
-
-/// The step of an alert that has no text of the exporter.
-pub(super) const WITHOUT_TEXT: &str = "open the status page of the exporter";
-
-/// The address of an exporter that reports the problem, or else of one that reaches or has monitored the cluster lately.
-const EXPORTER_URL: &str = "\
-{{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
-              or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
-              {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}";
-
-/// The dashboard of an alert, below the address of Grafana.
-pub(super) const DASHBOARD_PATH: &str = "/d/rediscluster-{{ with $labels.redis_cluster }}cluster?var-redis_cluster=\
-    {{ urlquery . | reReplaceAll `[+]` `%20` }}{{ else }}fleet{{ end }}";
-
 /// The labels by which the alerts of a cluster are routed.
-const CLUSTER_LABELS: &str = "redis_cluster, redis_owner, redis_environment";
+const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";
 
-/// The expression of an alert on which all exporters must agree. `SERIES` stands for their decisions.
+/// The expression of an ordinary alert. `SERIES` stands for the decisions of the exporters. The step of the subquery delays the end of
+/// an alert, so it must be shorter than the time by which a cause outlasts its symptoms.
+const IS_DUE: &str = "max by (ALERT_LABELS) (last_over_time(SERIES[40s])
+            or last_over_time(max by (ALERT_LABELS) (SERIES)[WINDOW:15s])) == 1";
+
+/// The expression of an alert that shares its page. Its label must outlast the alert, which would otherwise begin again without it.
+const RELATED_EXPRESSION: &str = r#"# The label related_check lets Alertmanager send one page for this alert and that of OTHER_CODE in the same shard.
+        expr: |
+          (IS_DUE)
+          * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
+            label_replace(last_over_time(rediscluster_finding{check="OTHER_CODE",redis_shard!=""}[LONGER_WINDOW]), "related_check", "$1", "check", "(.*)")
+            or on (redis_cluster, redis_shard) last_over_time(SERIES[WINDOW]))"#;
+
+/// The expression of an alert that can report planned work.
+const PLANNED_EXPRESSION: &str = r#"# First without planned work, then with it: the alert has the label planned only if no exporter reports anything else.
+        expr: |
+          max by (ALERT_LABELS) (last_over_time(SERIES[40s])
+              unless ignoring (redis_owner, redis_environment) last_over_time(rediscluster_alert_planned{check="CODE"}[40s]) == 1
+            or last_over_time(max by (ALERT_LABELS) (SERIES
+              unless ignoring (redis_owner, redis_environment) rediscluster_alert_planned{check="CODE"} == 1)[WINDOW:15s])) == 1
+          or ignoring (planned) label_replace(
+            IS_DUE,
+            "planned", "true", "check", ".*")"#;
+
+/// The expression of an alert on which all exporters must agree.
 const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
         # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
         # The label together needs all exporters that have the gauge.
         expr: |
-          max by (CLUSTER_LABELS, check, priority, severity) (
+          max by (CLUSTER_LABELS,check,priority,severity) (
             last_over_time(SERIES[10m])
-            and on (CLUSTER_LABELS, priority) (max_over_time(SERIES[90s]) == 1
+            and on (CLUSTER_LABELS,priority) (max_over_time(SERIES[90s]) == 1
               or on (redis_cluster) last_over_time(SERIES[10m])))
           * on (redis_cluster) group_left (together) (
             label_replace(min by (redis_cluster) (last_over_time(rediscluster_unreachable_together[90s])
@@ -83,9 +76,6 @@ const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the
             or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (SERIES))[10m:15s]) == 0
               unless on (redis_cluster) SERIES == 1
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
-
-/// The first sentence in the description of an alert with the label `together`.
-const TOGETHER: &str = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
 
 /// The default limit of Mimir.
 const MAX_RULES_PER_GROUP: usize = 20;
@@ -100,16 +90,19 @@ const LONGEST_BRIDGED_HOLD: Duration = Duration::from_secs(3600);
 /// The alert rules of all checks: `alerts/health.rules.yml`.
 pub fn health_rules() -> String {
     let mut text = FILE_HEADER.to_owned();
-    let mut shared = Some(format!("\n          <<: &shared{}", format_shared_annotations("")));
+    let mut shared = Some(format!("\n          <<: &shared{}", format_shared_annotations()));
     for severity in Severity::ALL {
-        let checks: Vec<&Check> = CHECKS.into_iter().filter(|check| check.severity == severity).collect();
+        let mut checks = Vec::new();
+        for check in CHECKS.into_iter().filter(|check| check.severity == severity) {
+            add_after_causes(check, &mut checks);
+        }
         for (index, group) in checks.chunks(MAX_RULES_PER_GROUP).enumerate() {
             let part = if index == 0 { String::new() } else { format!("-part{}", index + 1) };
             let interval = if severity == Severity::P1 { "    interval: 15s\n" } else { "" };
             let priority = severity.as_str().to_lowercase();
             text += &format!("  - name: redis-cluster-{priority}{part}\n{interval}    rules:\n");
             for check in group {
-                text += &format_rule(check, shared.take());
+                text += &format_rule(check, shared.take_if(|_| !check.needs_all_exporters));
             }
         }
     }
@@ -121,10 +114,17 @@ pub fn alert_name(check: &Check) -> String {
     format!("RedisCluster{}", super::to_pascal_case(check.code))
 }
 
-/// A regular expression for the names of the alerts whose checks report harm to clients.
-pub(super) fn format_client_alerts() -> String {
-    let checks = CHECKS.into_iter().filter(|check| check.hurts_clients);
-    format!("RedisCluster({})", Vec::from_iter(checks.map(|it| super::to_pascal_case(it.code))).join("|"))
+/// Adds a check to a list, after those of its priority that inhibit it.
+fn add_after_causes(check: &'static Check, checks: &mut Vec<&'static Check>) {
+    if checks.iter().any(|known| known.is(check)) {
+        return;
+    }
+    for cause in CHECKS.into_iter().filter(|cause| cause.severity == check.severity) {
+        if cause.explains.contains(&check.code) || cause.inhibits.contains(&check.code) {
+            add_after_causes(cause, checks);
+        }
+    }
+    checks.push(check);
 }
 
 /// Formats a rule that defines the shared annotations, or else refers to them.
@@ -169,84 +169,22 @@ fn format_comment(check: &Check) -> String {
     text.lines().filter(|line| !line.is_empty()).map(|line| format!("      # {line}\n")).join("")
 }
 
-/// Gives each alert in a file of rules the annotation `dashboard_url`. The address of Grafana has no quotes and no braces.
-pub fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
-    let mut text = String::new();
-    for line in rules.split_inclusive('\n') {
-        if let Some((indentation, _)) = line.split_once("runbook_url: ") {
-            text += &format!("{indentation}dashboard_url: '{grafana_url}{DASHBOARD_PATH}'\n");
-        }
-        text += line;
-    }
-    text
-}
-
-fn format_shared_annotations(before_finding: &str) -> String {
-    let text = SHARED_ANNOTATIONS.replace("EXPORTER", EXPORTER_URL).replace("MORE_STEPS", MORE_STEPS);
-    text.replace("BEFORE_FINDING", before_finding).replace("WITHOUT_TEXT", WITHOUT_TEXT)
-}
-
-/// Formats the annotations of the alert that can have the label `together`. They repeat the shared ones, because strict parsers of
-/// YAML refuse a key that replaces a merged one.
-fn format_unreachable_annotations(summary: &str) -> String {
-    let before_finding = format!("\n              {{{{- if $labels.together }}}} {TOGETHER}{{{{ end }}}}");
-    let others = format_shared_annotations(&before_finding).replace("\n  ", "\n");
-    format!(
-        "
-          summary: >-
-            {summary}
-            {{{{- if $labels.together }}}} {TOGETHER}{{{{ end }}}}{others}"
-    )
-}
-
 fn format_expression(check: &Check) -> String {
-    let series = format!("rediscluster_alert{{check=\"{}\"}}", check.code);
-    let window = format_duration(bridged_time(check));
-    if check.needs_all_exporters {
-        return UNREACHABLE_EXPRESSION.replace("CLUSTER_LABELS", CLUSTER_LABELS).replace("SERIES", &series);
-    }
-    let (step, place) = match check.severity {
-        Severity::P1 => ("15s", "redis_cluster, redis_shard"),
-        _ => ("1m", "redis_cluster, redis_shard, redis_node"),
+    let template = match check {
+        Check { needs_all_exporters: true, .. } => UNREACHABLE_EXPRESSION,
+        Check { shares_page_with: Some(_), .. } => RELATED_EXPRESSION,
+        Check { reports_planned_work: true, .. } => PLANNED_EXPRESSION,
+        _ => "expr: |\n          IS_DUE",
     };
-    let findings = format!("rediscluster_finding{{check=\"{}\"}}", check.code);
-    let combine = format!("max by ({CLUSTER_LABELS}, redis_shard, redis_node, check, priority, severity)");
-    // The subquery is 1 while a series is due, and 0 once other decisions have replaced it. Both products drop the metric name.
-    let decisions = format!(
-        "(
-            last_over_time({series}[40s])
-            or last_over_time({series}[{window}])
-            unless last_over_time((1 * ({series} == 1)
-              or 0 * (last_over_time({series}[{window}]) == 1)
-                and on (redis_cluster) ({series} unless on (redis_cluster, instance) rediscluster_up == 0)
-                unless on ({place}) ({findings}
-                  unless on ({place}) {series}))[{window}:{step}]) == 0)"
-    );
-    if let Some(other) = check.shares_page_with {
-        // The label must outlast the alert, which would otherwise begin again without it.
-        let longer = format_duration(bridged_time(check) + BRIDGED_TIME / 2);
-        return format!(
-            "# The label related_check lets Alertmanager send one page for this alert and that of {other} in the same shard.
-        expr: |
-          {combine} {decisions}
-          * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
-            label_replace(last_over_time(rediscluster_finding{{check=\"{other}\",redis_shard!=\"\"}}[{longer}]), \"related_check\", \"$1\", \"check\", \"(.*)\")
-            or on (redis_cluster, redis_shard) last_over_time({series}[{window}])) == 1"
-        );
-    }
-    if !check.reports_planned_work {
-        return format!("expr: |\n          {combine} {decisions} == 1");
-    }
-    let planned = format!("rediscluster_alert_planned{{check=\"{}\"}}", check.code);
-    format!(
-        "# The same lines twice: the alert has the label planned only if no exporter reports anything but planned work.
-        expr: |
-          {combine} ({decisions}
-            unless ignoring (redis_owner, redis_environment) last_over_time({planned}[{window}]) == 1) == 1
-          or ignoring (planned) label_replace(
-            {combine} {decisions} == 1,
-            \"planned\", \"true\", \"check\", \".*\")"
-    )
+    template
+        .replace("IS_DUE", IS_DUE)
+        .replace("ALERT_LABELS", "CLUSTER_LABELS,redis_shard,redis_node,check,priority,severity")
+        .replace("CLUSTER_LABELS", CLUSTER_LABELS)
+        .replace("SERIES", "rediscluster_alert{check=\"CODE\"}")
+        .replace("OTHER_CODE", check.shares_page_with.unwrap_or_default())
+        .replace("CODE", check.code)
+        .replace("LONGER_WINDOW", &format_duration(bridged_time(check) + BRIDGED_TIME / 2))
+        .replace("WINDOW", &format_duration(bridged_time(check)))
 }
 
 /// How long the alert of a check goes on without a decision.

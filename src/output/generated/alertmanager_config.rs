@@ -23,11 +23,15 @@ const EXAMPLE_HEADER: &str = "\
 /// The file with the templates, relative to the configuration.
 pub const TEMPLATES_FILE: &str = "templates/redis-cluster.tmpl";
 
+/// The labels that keep the alerts of different environments apart, in every group and every inhibition.
+const ENVIRONMENT: &str = "redis_environment, cluster";
+
 /// The routes, and the first receiver.
 const ROUTES: &str = "\
 route:
   receiver: default
-  group_by: [redis_cluster]
+  # Each group_by and each equal has redis_environment and the external label cluster, so that environments can share an Alertmanager.
+  group_by: [redis_cluster, ENVIRONMENT]
   routes:
     # A confirmed handover needs nobody. Remove this route to get a ticket for each of them.
     - matchers: [alertname=\"RedisClusterFailoverHappened\", planned=\"true\"]
@@ -36,7 +40,7 @@ route:
       receiver: pager
       # Pages are not delayed: the alerts that they explain have a lower priority or fire later, and a second problem of a
       # cluster is a group of its own.
-      group_by: [redis_cluster, alertname]
+      group_by: [redis_cluster, alertname, ENVIRONMENT]
       group_wait: 1s
       # Not shorter: each Alertmanager of a cluster waits 15 s for the one before it, and would send resolved alerts again.
       group_interval: 1m
@@ -44,13 +48,13 @@ route:
       routes:
         # An exporter that is cut off from many clusters sends one page to each owner. The alerts arrive in two evaluations.
         - matchers: [together=\"true\"]
-          group_by: [redis_owner, alertname]
+          group_by: [redis_owner, alertname, ENVIRONMENT]
           group_wait: 20s
 SHARED_PAGES
     - matchers: [priority=\"P2\"]
       receiver: within-the-hour
       # In a group with other alerts, Alertmanager would send the end of an alert that it has inhibited or silenced.
-      group_by: [redis_cluster, alertname]
+      group_by: [redis_cluster, alertname, ENVIRONMENT]
       # Long enough for the cause to fire, too, so that it inhibits its symptoms.
       group_wait: 30s
       group_interval: 5m
@@ -58,19 +62,19 @@ SHARED_PAGES
       routes:
         # An exporter that fails concerns all its clusters.
         - matchers: [alertname=~\"RedisClusterNotWatched|RedisClusterExportersDisagree|RedisClusterFrameStale|RedisClusterExporterOutdated\"]
-          group_by: [redis_owner, alertname]
+          group_by: [redis_owner, alertname, ENVIRONMENT]
         - matchers: [together=\"true\"]
-          group_by: [redis_owner, alertname]
+          group_by: [redis_owner, alertname, ENVIRONMENT]
 SHARED_PAGES
     - matchers: [priority=\"P3\"]
       receiver: ticket
-      group_by: [redis_cluster, alertname]
+      group_by: [redis_cluster, alertname, ENVIRONMENT]
       group_wait: 5m
       group_interval: 1h
       repeat_interval: 72h
       routes:
         - matchers: [together=\"true\"]
-          group_by: [redis_owner, alertname]
+          group_by: [redis_owner, alertname, ENVIRONMENT]
 
 receivers:
   # Alerts without a priority do not come from this exporter: route them as before.
@@ -112,10 +116,10 @@ const EXPORTER_INHIBIT_RULES: &str = "\
 \x20 # An exporter that is cut off from a cluster has an incomplete view of it.
   - source_matchers: [alertname=\"RedisClusterExportersDisagree\"]
     target_matchers: [alertname=\"RedisClusterViewIncomplete\", priority!=\"P1\"]
-    equal: [redis_cluster]
+    equal: [redis_cluster, ENVIRONMENT]
   - source_matchers: [alertname=~\"RedisClusterMemoryExhaustion|RedisClusterFullWithinHours\", priority!=\"P3\"]
     target_matchers: [alertname=\"RedisClusterMemoryFullSoon\", priority!=\"P1\"]
-    equal: [redis_cluster, redis_shard]
+    equal: [redis_cluster, redis_shard, ENVIRONMENT]
 ";
 
 /// The example configuration of Alertmanager: `alerts/alertmanager.example.yml`.
@@ -145,10 +149,10 @@ fn format_routes() -> String {
             "        # With the label related_check, these two alerts report one problem, and so open one incident.
         - matchers: [alertname=\"{name}\", related_check=\"\"]
         - matchers: [alertname=~\"{name}|{other}\"]
-          group_by: [redis_cluster]\n"
+          group_by: [redis_cluster, ENVIRONMENT]\n"
         );
     }
-    ROUTES.replace("SHARED_PAGES\n", &shared)
+    ROUTES.replace("SHARED_PAGES\n", &shared).replace("ENVIRONMENT", ENVIRONMENT)
 }
 
 fn format_receivers(configs: [String; 3]) -> String {
@@ -171,7 +175,7 @@ fn format_inhibit_rules() -> String {
         let older = Vec::from_iter(check.inhibits.iter().filter_map(|code| find_check(code)));
         text += &inhibit_rule(check, NO_TICKET, &older, NO_PAGE, SAME_SHARD);
     }
-    text + EXPORTER_INHIBIT_RULES
+    (text + EXPORTER_INHIBIT_RULES).replace("ENVIRONMENT", ENVIRONMENT)
 }
 
 /// The rules by which a cause inhibits these alerts, with a matcher for the priorities of both sides.
@@ -198,7 +202,7 @@ fn inhibit_rule(
     let names: Vec<_> = targets.iter().map(|check| alert_name(check)).collect();
     format!(
         "  - source_matchers: [alertname=\"{}\", {of_source}]\n    target_matchers: \
-         [alertname=~\"{}\"{of_targets}]\n    equal: [{equal}]\n",
+         [alertname=~\"{}\"{of_targets}]\n    equal: [{equal}, ENVIRONMENT]\n",
         alert_name(source),
         names.join("|")
     )

@@ -4,8 +4,8 @@
 
 use serde_json::{Map, Value, json};
 
-use super::alert_rules::DASHBOARD_PATH;
 use super::alertmanager_config::alertmanager_example;
+use super::annotations::DASHBOARD_PATH;
 use super::notification_templates::list_templates;
 use super::receivers::{INTEGRATIONS, Integration};
 

@@ -1,10 +1,11 @@
 //! Metrics of check results and findings. Every enabled check has a series from the first poll on.
 
 use std::collections::BTreeSet;
+use std::iter::zip;
 
 use super::SampleSource::{Cluster, ClusterBy};
 use super::{EmitSample, Metric, SampleValue};
-use crate::alerts::Alert;
+use crate::alerts::{Alert, Message};
 use crate::model::cluster_labels::ClusterLabels;
 use crate::model::finding::CheckState;
 use crate::poll_result::PollResult;
@@ -73,21 +74,17 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "alert_text",
-        "1 for up to 100 alerts that are due, first for those that no other alert inhibits. The label text has the problem and the first \
-         repair steps, and more_steps has the next steps. Each label has at most 1000 bytes, and changes at \
-         most once a minute while the problem lasts. After that, the text tells its end",
-        ClusterBy(&["check", "redis_shard", "redis_node", "text", "more_steps"], |result, emit| {
-            for alert in &result.alerts {
-                if let Some((text, more_steps)) = alert.text_labels() {
-                    let labels = [
-                        ("check", alert.check),
-                        ("redis_shard", &*alert.place.shard),
-                        ("redis_node", &*alert.place.node),
-                        ("text", text),
-                        ("more_steps", more_steps),
-                    ];
-                    emit(&labels, SampleValue::Uint(1));
-                }
+        "1 for up to 100 alerts that are due, first for those that no other alert inhibits. The labels headline, finding and \
+         first_step are the parts of a message. The label text has the problem and the first repair steps, and more_steps has \
+         the next steps. Each label has at most 1000 bytes, and changes at most once a minute while the problem lasts. After \
+         that, the text tells its end, until three minutes after the alert",
+        ClusterBy(&TEXT_LABELS, |result, emit| {
+            for Alert { check, place, message, .. } in &result.alerts {
+                let Some(message) = message else { continue };
+                let (Message { headline, finding, first_step, .. }, (text, more)) =
+                    (&**message, message.split_text());
+                let values = [*check, &place.shard, &place.node, text, more, headline, finding, first_step];
+                emit(&Vec::from_iter(zip(TEXT_LABELS, values)), SampleValue::Uint(1));
             }
         }),
     ),
@@ -97,6 +94,9 @@ pub(super) static METRICS: &[Metric] = &[
         Cluster(|result| Some(emit_findings(result, &mut |_, _| ()).into())),
     ),
 ];
+
+const TEXT_LABELS: [&str; 8] =
+    ["check", "redis_shard", "redis_node", "text", "more_steps", "headline", "finding", "first_step"];
 
 /// The labels of an alert. The alert rules match the series of both metrics by them.
 const ALERT_LABELS: [&str; 5] = ["check", "priority", "severity", "redis_shard", "redis_node"];

@@ -259,7 +259,7 @@ fn if_ever_seen(result: &PollResult, value: usize) -> Option<SampleValue> {
 }
 
 /// A value that needs a node table of this poll.
-fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) -> Option<SampleValue> {
+pub(super) fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) -> Option<SampleValue> {
     (!result.view.node_tables.is_empty()).then(|| value.into())
 }
 

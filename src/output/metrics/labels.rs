@@ -78,7 +78,11 @@ const MAX_LABEL_VALUE_BYTES: usize = 255;
 
 /// Truncates a label value, except for the text of an alert, which has a limit of its own.
 fn limit_label_value<'a>(name: &str, value: &'a str) -> &'a str {
-    if matches!(name, "text" | "more_steps") { value } else { truncate_label_value(value) }
+    if matches!(name, "text" | "more_steps" | "finding" | "first_step") {
+        value
+    } else {
+        truncate_label_value(value)
+    }
 }
 
 /// Truncates a label value to [`MAX_LABEL_VALUE_BYTES`], at the end of a character.

@@ -21,13 +21,18 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_node_memory_evicting",
     "rediscluster_node_memory_limit_bytes",
     "rediscluster_node_memory_used_bytes",
+    "rediscluster_node_name_info",
     "rediscluster_node_uptime_seconds",
     "rediscluster_poll_timestamp_seconds",
     "rediscluster_slots_observed_seconds_total",
     "rediscluster_unreachable_together",
     "rediscluster_up",
-    // The rules of 0.2.0 fire on this metric. Without it, the dashboards would also show every cluster as healthy.
+    "rediscluster_view_rank",
+    // The rules of 0.2.0 fire on this metric.
     "rediscluster_check_firing",
+    // No rule reads these. With them, the dashboards show the verdict and the problems as early as the alerts do.
+    "rediscluster_problem_start_timestamp_seconds",
+    "rediscluster_verdict",
 ];
 
 /// The series of one scrape. Each metric is either in `Rules` or in `Other`, with all its series.

@@ -291,7 +291,15 @@ mod tests {
     fn alert_ends_only_when_a_poll_decides_that() {
         let alert = |shard: &str, is_due| {
             let place = AlertPlace { shard: shard.into(), ..AlertPlace::default() };
-            Alert { check: "data_lost", severity: Severity::P1, place, is_due, text: None, is_planned: None }
+            Alert {
+                check: "data_lost",
+                severity: Severity::P1,
+                place,
+                is_due,
+                text: None,
+                is_planned: None,
+                message: None,
+            }
         };
         let mut log = ProblemLog::default();
         for (alerts, changed) in [

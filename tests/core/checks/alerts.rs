@@ -167,7 +167,7 @@ fn unknown_results_neither_start_nor_end_an_alert() {
     );
     assert_eq!(
         due(&[(0, &failed), (30, &failed), (700, &unknown), (705, &failed)])[3],
-        None,
+        Some(false),
         "the alert has ended"
     );
     assert_eq!(due(&[(0, &failed), (400, &unknown), (405, &failed)]), [None, None, None]);

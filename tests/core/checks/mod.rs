@@ -6,6 +6,7 @@ mod all_checks;
 mod check_groups;
 mod configured_alerts;
 mod connections;
+mod consumers;
 mod data_loss;
 mod failover;
 mod forecasts;

@@ -19,14 +19,19 @@ const OF_ALL_CHECKS: &[Case] = &[
     ("only one of two exporters has an owner", &["alert a/x 1", "alert b/ 1"], &[(2, "- x")]),
     ("a reload changes the owner", &["alert a/x 110", "alert a/y --1110"], &[(1, "x"), (2, "y"), (4, "y"), (5, "")]),
     ("a reload adds an owner", &["alert a/ 110", "alert a/y --1"], &[(1, "-"), (2, "y")]),
-    ("a restart without a state file changes the owner", &["alert a/x 11-", "alert a/y ----110"],
-        &[(3, "x"), (4, "y"), (5, "y"), (6, ""), (8, "")]),
     ("a new pod with the state file changes the owner", &["alert a/x 11-", "alert b/x --0", "alert b/y --11110"],
         &[(1, "x"), (3, "y"), (5, "y"), (6, ""), (8, "")]),
 ];
 
 #[rustfmt::skip]
+const OF_ORDINARY_CHECKS: Case =
+    ("a restart without a state file changes the owner", &["alert a/x 11-", "alert a/y ----110"],
+        &[(3, "x"), (4, "x y"), (5, "x y"), (6, "x"), (12, "")]);
+
+#[rustfmt::skip]
 const OF_UNREACHABLE: &[Case] = &[
+    ("a restart without a state file changes the owner", &["alert a/x 11-", "alert a/y ----110"],
+        &[(3, "x"), (4, "y"), (5, "y"), (6, ""), (8, "")]),
     ("it stays unreachable alone", &["alert a/x -1", "unreachable_together a/ 1110"], &[(1, "x+"), (2, "x+"), (3, "x")]),
     ("it returns", &["alert a/x -1110", "unreachable_together a/ 1111-"], &[(3, "x+"), (4, ""), (8, "")]),
     ("scrapes fail and the exporter restarts", &["alert a/x 1!1---1", "unreachable_together a/ 1!1--1"],
@@ -45,6 +50,7 @@ const OF_PROMETHEUS: &[(&str, Case)] = &[
     ("NotWatched", ("exporters disagreed", &["up a/x 11-", "up b/y 11-"], &[(8, "x y")])),
     ("NotWatched", ("the owner had changed", &["up a/x 11-", "up a/y --11-"], &[(3, ""), (8, "y")])),
     ("ExporterOutdated", ("both are old", &["up a/x 1", "up b/y 1"], &[(5, "x y")])),
+    ("ExporterOutdated", ("it is blind during a long hold", &["up a/x 0", "view_rank a/ 0"], &[(5, "")])),
     ("ExportersDisagree", ("one is cut off", &["up a/x 1", "up b/y 0"], &[(5, "x y")])),
     ("ExportersDisagree", ("only a stale result has reached it", &["up a/x 1", "check_unknown a/ 1", "up b/x 0"], &[(5, "")])),
     ("FrameStale", ("one of two has stopped", &["up a/x 1", "up b/y 1", "check_unknown a/ 1"], &[(5, "x")])),
@@ -121,6 +127,7 @@ fn alerts_have_the_labels_that_exporters_report_now() {
     for (alert, check) in checks {
         OF_ALL_CHECKS.iter().for_each(|case| test.add_case(alert, check, case));
     }
+    checks[..2].iter().for_each(|(alert, check)| test.add_case(alert, check, &OF_ORDINARY_CHECKS));
     OF_UNREACHABLE.iter().for_each(|case| test.add_case(checks[2].0, checks[2].1, case));
     OF_PROMETHEUS.iter().for_each(|(alert, case)| test.add_case(alert, "", case));
     let names = checks.iter().map(|(alert, _)| *alert).chain(OF_PROMETHEUS.iter().map(|(alert, _)| *alert));
@@ -176,7 +183,7 @@ fn every_rule_about_a_cluster_keeps_its_owner() {
         let is_about_cluster =
             rule["annotations"]["description"].as_str().unwrap().contains("$labels.redis_cluster");
         assert_eq!(
-            rule["expr"].as_str().unwrap().contains("redis_owner, redis_environment"),
+            rule["expr"].as_str().unwrap().replace(' ', "").contains("redis_owner,redis_environment"),
             is_about_cluster,
             "{rule}"
         );

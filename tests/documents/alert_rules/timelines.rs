@@ -37,10 +37,13 @@ const CASES: &[Case] = &[
         "a/s     11-",
         "b/s     ----10",
         "alert/s FFFFF."]),
-    ("the problem ends during a restart, and later gaps do not bring the alert back", ORDINARY, &[
+    ("the problem ends during a restart with a state file, and later gaps do not bring the alert back", ORDINARY, &[
+        "a/s     11-0!0---0",
+        "alert/s FFF."]),
+    ("the problem ends during a restart without a state file", ORDINARY, &[
         "a/s     11-",
         "a       ---0!0---0",
-        "alert/s FFF."]),
+        "alert/s FFFFFFFFFFF?."]),
     ("one of two exporters dies or stops polling, and the other sees the end", ORDINARY, &[
         "a/s     11-",
         "b/s     1110!0--0",
@@ -56,11 +59,11 @@ const CASES: &[Case] = &[
         "b/s     1110",
         "b/t     1",
         "alert/s FFF."]),
-    ("one of two shards recovers while the exporter is replaced, and its next problem needs the hold", ORDINARY, &[
+    ("one of two shards recovers while the exporter is replaced without its state file", ORDINARY, &[
         "a/s       1-",
         "b/t       ---1",
         "finding/s -----1",
-        "alert/s   FFF."]),
+        "alert/s   FFFFFFFFFF?."]),
     ("after a restart, one shard completes its hold later than another", ORDINARY, &[
         "a/s       1-",
         "b/t       ---1",

@@ -9,32 +9,36 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::file::{all_dashboards, list, text};
+use super::scrape_intervals::is_about_events;
 use crate::common::application::Application;
 use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::prometheus::Prometheus;
+use crate::common::prometheus::{Prometheus, get};
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
 use crate::common::scrape_jobs::export_jobs;
 
 /// Parts of the locations of queries that can return nothing while the cluster is healthy.
-const NEED_FAULT: [&str; 11] = [
+const NEED_FAULT: [&str; 12] = [
     "stalls B",
     "Share done",
     "Time left",
     "Findings",
     "What is wrong",
     "Firing checks B",
+    "opology changes B",
     "Node availability B",
     "Nodes C",
-    "Nodes M",
+    "Nodes D",
     "Node details B",
     "annotation",
 ];
 
-/// Queries that need a fault which this test does not cause. `first_screen` has their results.
-const NEED_OTHER_FAULT: [&str; 3] = [
+/// Queries that need a fault which this test does not cause. Other tests have their results.
+const NEED_OTHER_FAULT: [&str; 5] = [
     "cluster: Fragmentation ratio A",
     "cluster: Replication links B",
-    "cluster: What is wrong, and what to do first B",
+    "cluster: Commands failing B",
+    "cluster: Commands failing C",
+    "cluster: Checks with unknown result B",
 ];
 
 const RULES: &str = "groups:\n  - name: test\n    rules:\n      - alert: NodeDown\n        \
@@ -59,7 +63,11 @@ fn build_split_jobs(targets: &[&str]) -> Vec<Value> {
 
 /// Replaces the variables of a query as Grafana does.
 fn with_variables(expr: &str, job: &str, node: &str) -> String {
-    expr.replace("$__rate_interval", "5m")
+    // This Prometheus has no samples from a minute ago, and the test does not wait for half a minute.
+    expr.replace("offset $__interval", "offset 5s")
+        .replace(":30s]", ":1s]")
+        .replace("[30d:1m]", "[5m:1s]")
+        .replace("$__rate_interval", "5m")
         .replace("$__interval", "1m")
         .replace("$__range", "5m")
         .replace("$job", job)
@@ -83,6 +91,7 @@ fn query_labels(prometheus: &Prometheus, expr: &str) -> BTreeSet<BTreeMap<String
 /// Waits until each query returns series for at least one node; fails with the queries that return none.
 fn wait_for_results(prometheus: &Prometheus, job: &str, queries: &[(String, String)], nodes: &[String]) {
     let has_result = |expr: &str| {
+        let expr = if is_about_events(expr) { &format!("max_over_time(({expr})[5m:1s])") } else { expr };
         nodes.iter().any(|node| !query_labels(prometheus, &with_variables(expr, job, node)).is_empty())
     };
     let mut left = queries.to_vec();
@@ -138,15 +147,32 @@ fn every_query_returns_series_from_a_real_cluster() {
         assert_same_series(&prometheus, job, &healthy_queries, cluster.replica(0));
     }
 
+    let mut scrapes = record_scrapes(&pair[0], 4);
     assert_eq!(cluster.cli(cluster.primary(2), &["DEBUG", "SLEEP", "0.7"]), "OK");
     assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER"]), "OK");
     cluster.kill(cluster.replica(1));
     move_one_of_three_keys(&cluster, &pair[0]);
     wait_for_results(&prometheus, JOB_OF_BOTH, &queries, cluster.nodes());
-    let fault_queries: Vec<_> = queries.into_iter().filter(|(at, _)| in_trouble(at)).collect();
+    scrapes.extend(record_scrapes(&pair[0], 2));
+    let fault_queries: Vec<_> = queries.iter().filter(|(at, _)| in_trouble(at)).cloned().collect();
     for job in SPLIT_JOBS {
         wait_for_results(&prometheus, job, &fault_queries, cluster.nodes());
     }
+    drop(prometheus);
+    super::scrape_intervals::assert_all_have_data(&scrapes, &queries, cluster.nodes());
+}
+
+/// The metrics of an exporter after so many different polls.
+fn record_scrapes(exporter: &Exporter, count: usize) -> Vec<String> {
+    let mut scrapes = BTreeMap::new();
+    await_that("the exporter polls", || {
+        let text = get(&exporter.address, "/metrics", "*/*").unwrap();
+        let polls = text.lines().find(|line| line.starts_with("rediscluster_exporter_polls_total")).unwrap();
+        let polls: u64 = polls.rsplit(' ').next().unwrap().parse().unwrap();
+        scrapes.insert(polls, text.split_once("\r\n\r\n").unwrap().1.to_owned());
+        scrapes.len() == count
+    });
+    scrapes.into_values().collect()
 }
 
 /// Starts to move a slot from the third primary to the second, and stops half way.

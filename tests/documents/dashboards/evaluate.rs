@@ -35,7 +35,11 @@ pub(super) fn assert_sums(query: &str, label: &str, input: &[Value], time: &str,
         json!({"labels": labels, "value": value})
     });
     let expr = format!("sum by ({label}) ({query})");
-    run_cases(input, &[json!({"expr": expr, "eval_time": time, "exp_samples": Value::from_iter(samples)})]);
+    run_cases(
+        "15s",
+        input,
+        &[json!({"expr": expr, "eval_time": time, "exp_samples": Value::from_iter(samples)})],
+    );
 }
 
 /// Checks the highest value of each query at a time, to three decimals. `None` is an empty result.
@@ -46,15 +50,15 @@ pub(super) fn assert_values(input: &[Value], time: &str, expected: &[(&str, Opti
         let sample = value.map(|value| json!({"labels": "{}", "value": (1000.0 * value).round()}));
         cases.push(json!({"expr": expr, "eval_time": time, "exp_samples": Value::from_iter(sample)}));
     }
-    run_cases(input, &cases);
+    run_cases("15s", input, &cases);
 }
 
-fn run_cases(input: &[Value], cases: &[Value]) {
+pub(super) fn run_cases(interval: &str, input: &[Value], cases: &[Value]) {
     let promtool = program_name("RCE_PROMTOOL", "promtool");
     if !available(&promtool) {
         return;
     }
-    let tests = json!({"tests": [{"interval": "15s", "input_series": input, "promql_expr_test": cases}]});
+    let tests = json!({"tests": [{"interval": interval, "input_series": input, "promql_expr_test": cases}]});
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, tests.to_string()).unwrap();
     let output = Command::new(promtool).args(["test", "rules"]).arg(file.path()).output().unwrap();

@@ -20,7 +20,7 @@ fn read_defaults(panel: Panel<'_>) -> &Value {
 fn every_kind_of_panel_has_a_test() {
     for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
         let (at, kind) = (panel.location(), panel.panel_type());
-        assert!(["state-timeline", "timeseries", "stat", "bargauge", "table"].contains(&kind), "{at}");
+        assert!(["state-timeline", "timeseries", "stat", "table"].contains(&kind), "{at}");
         assert_eq!(panel.json["transformations"].is_array(), kind == "table", "{at}");
     }
 }
@@ -47,7 +47,7 @@ fn legends_have_values_and_the_worst_series_first() {
         assert!(legend["showLegend"] == true && legend["displayMode"] == "table", "{at}");
         let title = if legend["sortDesc"] == true { "Max" } else { "Min" };
         assert!(
-            legend["sortBy"] == title && list(&legend["calcs"]).contains(&title.to_lowercase().into()),
+            legend["sortBy"] == title && list(&legend["calcs"]) == ["last", &title.to_lowercase()],
             "{at}"
         );
         // `VizLayout.tsx` gives a legend 35 % of the height. That is three series here.
@@ -57,14 +57,12 @@ fn legends_have_values_and_the_worst_series_first() {
 
 /// `PanelDataErrorView.tsx` shows `noValue` in an empty graph.
 #[test]
-fn graphs_show_gaps_limits_and_no_sums_of_peaks() {
+fn graphs_show_gaps_and_no_sums_of_peaks() {
     for panel in find_panels("timeseries") {
         let (at, defaults) = (panel.location(), read_defaults(panel));
         let custom = &defaults["custom"];
         assert!(text(&defaults["noValue"]).contains("known") && custom["spanNulls"] == false, "{at}");
         assert!(custom["drawStyle"] == "bars" || custom["stacking"].is_null(), "{at}");
-        let has_limits = list(&defaults["thresholds"]["steps"]).len() > 1;
-        assert_eq!(custom["thresholdsStyle"]["mode"] == "dashed", has_limits, "{at}");
     }
 }
 
@@ -83,15 +81,6 @@ fn tiles_without_a_current_value_are_unknown() {
     }
 }
 
-/// `BarGaugePanel.tsx` keeps the order of the result.
-#[test]
-fn bars_are_sorted_and_begin_at_zero() {
-    for panel in find_panels("bargauge") {
-        assert!(text(&panel.targets()[0]["expr"]).starts_with("sort_desc("), "{}", panel.location());
-        assert_eq!(read_defaults(panel)["min"], 0, "{}", panel.location());
-    }
-}
-
 /// `TablePanel.tsx` shows one frame, so several queries need `merge`. `result_transformer.ts` adds the id of a query to the name of
 /// its value only if there are several. `organize.ts` orders columns before it renames them; overrides and sorting come later.
 #[test]
@@ -100,7 +89,7 @@ fn tables_refer_to_columns_that_exist() {
         let (at, has_several) = (panel.location(), panel.targets().len() > 1);
         let steps = list(&panel.json["transformations"]);
         let ids: Vec<_> = steps.iter().map(|step| text(&step["id"])).collect();
-        assert_eq!(ids, ["merge", "organize"][usize::from(!has_several)..], "{at}");
+        assert_eq!(ids, [if has_several { "merge" } else { "sortBy" }, "organize"], "{at}");
         let options = &steps.last().unwrap()["options"];
         let names = options["renameByName"].as_object().unwrap();
         assert!(options["indexByName"].as_object().unwrap().keys().eq(names.keys()), "{at}");

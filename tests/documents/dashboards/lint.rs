@@ -11,13 +11,12 @@ use super::file::{Dashboard, Panel, list, text};
 const TAG: &str = "redis-cluster-exporter";
 
 /// Allowed units of Grafana. Bytes have only one, that of the exporter's messages, and so have rates of operations.
-const UNITS: [&str; 11] = [
+const UNITS: [&str; 10] = [
     "none",
     "string",
     "percentunit",
     "s",
     "dtdurations",
-    "dateTimeFromNow",
     "time:MMM D, HH:mm",
     "decbytes",
     "Bps",
@@ -30,14 +29,14 @@ const UNITS: [&str; 11] = [
 const VARIABLES: [(&str, &str); 5] = [
     ("job", "label_values(rediscluster_up, job)"),
     ("redis_cluster", r#"label_values(rediscluster_up{job=~"$job"}, redis_cluster)"#),
-    ("redis_node", r#"label_values(rediscluster_node_up{job=~"$job", CLUSTER}, redis_node)"#),
+    ("redis_node", r#"label_values(rediscluster_node_up{job=~"$job",CLUSTER}, redis_node)"#),
     (
         "exporter",
-        r#"query_result(max by (exporter) (label_replace(label_replace(rediscluster_up{job=~"$job", CLUSTER}, "exporter", "http://$1", "instance", "(.+)"), "exporter", "$1", "exporter_url", "(.+)")))"#,
+        r#"query_result(max by (exporter) (label_replace(label_replace(rediscluster_up{job=~"$job",CLUSTER}, "exporter", "http://$1", "instance", "(.+)"), "exporter", "$1", "exporter_url", "(.+)")))"#,
     ),
     (
         "min_step",
-        r#"query_result(label_replace(max(sum by (redis_cluster) (count_over_time(rediscluster_up{job=~"$job", CLUSTER}[1h])) - sum by (redis_cluster) (count_over_time(rediscluster_nodes_known{job=~"$job", CLUSTER}[1h]))) > 5, "step", "30s", "", "") or on () vector(0))"#,
+        r#"query_result(label_replace(min(max by (redis_cluster) (count_over_time(rediscluster_nodes_reachable{job=~"$job",CLUSTER}[3m]))) < 10, "step", "30s", "", "") or on () vector(0))"#,
     ),
 ];
 

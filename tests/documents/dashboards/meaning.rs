@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redis_cluster_exporter::checks::{CHECKS, Check, RequiredReplies};
+use redis_cluster_exporter::checks::{CHECKS, Check};
 use redis_cluster_exporter::exporter_metrics::ExporterMetrics;
 use redis_cluster_exporter::metrics::{self, MetricKind};
 use redis_cluster_exporter::model::check_limits::Limits;
@@ -20,7 +20,10 @@ const PROMETHEUS_METRICS: [(&str, &[&str]); 2] =
     [("up", &[]), ("ALERTS", &["redis_cluster", "alertname", "alertstate", "severity"])];
 
 /// Labels that only queries create.
-const QUERY_LABELS: [&str; 6] = ["job", "instance", "host", "shard", "note", "says"];
+const QUERY_LABELS: [&str; 3] = ["job", "instance", "host"];
+
+/// The reasons of this metric are summed for each exporter.
+const SUMMED_BY_EXPORTER: &str = "rediscluster_slots_unserved_seconds_total";
 
 /// A metric that queries may use.
 struct KnownMetric {
@@ -61,7 +64,7 @@ impl Catalogue {
             match Query::parse(&expr) {
                 Err(error) => problems.push(format!("{at}: {error}")),
                 Ok(query) => {
-                    let found = self.check_query(&query, dashboard, expr.contains("} offset $__interval"));
+                    let found = self.check_query(&query, dashboard, expr.contains("} offset "));
                     problems.extend(found.into_iter().map(|what| format!("{at}: {what}\n    {expr}")));
                 }
             }
@@ -69,7 +72,7 @@ impl Catalogue {
         problems
     }
 
-    /// `is_difference`: whether the query subtracts the value that a counter had one step ago.
+    /// `is_difference`: whether the query subtracts the value that a counter had earlier.
     fn check_query(&self, query: &Query, dashboard: &Dashboard, is_difference: bool) -> Vec<String> {
         let mut wrong: Vec<String> = query
             .selectors
@@ -90,6 +93,10 @@ impl Catalogue {
         let Some(known) = self.0.get(name) else { return vec![format!("no metric {name}")] };
         let has = |label: &str| known.labels.iter().any(|known| known == label);
         let mut wanted = Vec::new();
+        let is_about_replicas = selector
+            .matchers
+            .iter()
+            .any(|(label, operator, _)| label == "primary" || (label == "redis_node" && operator == "!="));
         if name != "ALERTS" {
             wanted.push("job");
         }
@@ -97,7 +104,7 @@ impl Catalogue {
         if has("redis_cluster") && selector.function != "present_over_time" {
             wanted.push("redis_cluster");
         }
-        if dashboard.name == "node" && has("redis_node") {
+        if dashboard.name == "node" && has("redis_node") && !is_about_replicas {
             wanted.push("redis_node");
         }
         let mut wrong = Vec::new();
@@ -122,44 +129,21 @@ impl Catalogue {
             }
         }
         let function = &*selector.function;
-        if known.is_counter != (is_difference || ["rate", "increase"].contains(&function)) {
+        if !is_difference && known.is_counter != ["rate", "increase"].contains(&function) {
             wrong.push(format!("{name} in {function}()"));
         }
-        if !matches!(selector.aggregation, Some("max" | "min" | "group")) && name != "up" {
+        if matches!(selector.aggregation, Some("sum" | "avg" | "count")) && name != SUMMED_BY_EXPORTER {
             wrong.push(format!(
                 "{name} counts the series of two exporters twice in {:?}",
                 selector.aggregation
             ));
         }
-        if function == "rate" && !matches!(selector.range.as_deref(), Some("$__rate_interval" | "1m")) {
-            wrong.push(format!("rate({name}) neither over [$__rate_interval] nor a peak over [1m]"));
+        if function == "rate" && !matches!(selector.range.as_deref(), Some("$__rate_interval" | "3m" | "5m"))
+        {
+            wrong.push(format!("rate({name}) neither over [$__rate_interval] nor over a few minutes"));
         }
         wrong
     }
-}
-
-/// Codes of the checks that need replies from a majority: without these the verdict on a cluster is unknown.
-pub(crate) fn majority_checks() -> String {
-    let mut codes: Vec<_> = CHECKS
-        .iter()
-        .filter(|check| check.required_replies == RequiredReplies::Majority)
-        .map(|check| check.code)
-        .collect();
-    codes.sort_unstable();
-    codes.join("|")
-}
-
-/// The checks that make a cluster unknown in the queries of a dashboard.
-pub(crate) fn unknown_conditions(dashboard: &Dashboard) -> Vec<String> {
-    let queries = dashboard.queries().into_iter().filter_map(|(_, expr)| Query::parse(&expr).ok());
-    let selectors = queries.flat_map(|query| query.selectors);
-    let of_unknown = selectors.filter(|selector| selector.metric == "rediscluster_check_unknown");
-    let matchers = of_unknown.flat_map(|selector| selector.matchers);
-    // This check needs no reply. It is unknown only in an exporter whose results are stale.
-    matchers
-        .filter(|(label, _, codes)| label == "check" && codes != "cluster_unreachable")
-        .map(|(.., codes)| codes)
-        .collect()
 }
 
 fn color(severity: Severity) -> &'static str {
@@ -243,11 +227,9 @@ pub(crate) fn threshold_problems(panel: Panel<'_>, limits: &BTreeMap<String, Lim
             wrong.push(format!("{at}: {value} in {shown} is not a limit that the description names"));
         }
     }
-    let queries = panel.targets().iter().filter_map(|target| Query::parse(text(&target["expr"])).ok());
-    let numbers: Vec<f64> = queries.flat_map(|query| query.numbers).collect();
     for (key, limit) in named.into_iter().map(|(key, limit)| (key, limit.value)) {
         let drawn = steps.iter().any(|step| step["value"].as_f64() == Some(limit));
-        if !drawn && !numbers.contains(&limit) {
+        if !drawn && !panel.targets().iter().any(|it| text(&it["expr"]).contains(&format!("key={key:?}"))) {
             wrong.push(format!("{at}: names {key} ({limit}) but has no threshold and no query with it"));
         }
     }

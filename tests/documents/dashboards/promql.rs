@@ -26,8 +26,6 @@ pub(crate) struct Query {
     pub(crate) selectors: Vec<Selector>,
     /// Words that are neither keyword, function nor metric: names of labels.
     pub(crate) labels: Vec<String>,
-    /// Numbers, and ranges in seconds.
-    pub(crate) numbers: Vec<f64>,
 }
 
 impl Query {
@@ -59,7 +57,7 @@ impl<'a> Parser<'a> {
             self.parse_word(word)?;
         } else if first.is_ascii_digit() {
             let number = self.take_while(|c| c.is_ascii_alphanumeric() || c == '.');
-            self.query.numbers.push(number.parse().map_err(|_| format!("not a number: {number}"))?);
+            number.parse::<f64>().map_err(|_| format!("not a number: {number}"))?;
         } else if first == '"' {
             self.parse_string()?;
         } else if first == '[' {
@@ -87,7 +85,7 @@ impl<'a> Parser<'a> {
             self.query.selectors.push(Selector { metric, matchers, range, function, aggregation });
         } else if word == "offset" {
             self.rest = self.rest.trim_start();
-            self.take_while(|c| c.is_ascii_alphanumeric() || "$_".contains(c));
+            self.take_while(|c| c.is_ascii_alphanumeric() || "$_-".contains(c));
         } else if word == "by" || word == "without" {
             // Skips the labels, so that the next parenthesis is that of the aggregation.
             let (labels, rest) = self.rest.split_once(')').ok_or("by without labels")?;
@@ -139,33 +137,19 @@ impl<'a> Parser<'a> {
         let inside = self.rest.strip_prefix('[').unwrap_or_default();
         let (range, rest) = inside.split_once(']').ok_or("a bracket without end")?;
         self.rest = rest;
-        self.query.numbers.extend(seconds(range));
         Ok(range.to_owned())
     }
 }
 
 /// The aggregation of this name, if there is one.
 fn aggregation(word: &str) -> Option<&'static str> {
-    ["max", "min", "sum", "avg", "count", "count_values", "topk", "group"]
+    ["max", "min", "sum", "avg", "count", "count_values", "topk", "bottomk", "group"]
         .into_iter()
         .find(|known| *known == word)
 }
 
-/// The length of a range in seconds; `None` for a variable or a subquery.
-pub(crate) fn seconds(range: &str) -> Option<f64> {
-    let unit = range.find(|c: char| !c.is_ascii_digit())?;
-    let (number, unit) = range.split_at(unit);
-    let factor = match unit {
-        "s" => 1.0,
-        "m" => 60.0,
-        "h" => 3600.0,
-        _ => return None,
-    };
-    Some(number.parse::<f64>().ok()? * factor)
-}
-
 #[test]
-fn parses_selectors_labels_and_numbers() {
+fn parses_selectors_and_labels() {
     let read = Query::parse(
         r#"sum by (a) (rate(m_total{x=~"$x|{", y!="1"}[5m])) / on (b) (n{} > 0.5) or min_over_time(q{}[$r:1m])"#,
     );
@@ -185,7 +169,6 @@ fn parses_selectors_labels_and_numbers() {
     let expected = Query {
         selectors: vec![counter, selector("n", "", None), selector("q", "min_over_time", Some("$r:1m"))],
         labels: vec!["a".into(), "b".into()],
-        numbers: vec![300.0, 0.5],
     };
     assert_eq!(read, Ok(expected));
     assert!(Query::parse("a{b=c}").is_err());

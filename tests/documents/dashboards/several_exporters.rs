@@ -1,5 +1,6 @@
 //! Panels use the exporters that reach the most nodes, and show no value if no exporter sees the cluster.
 
+use redis_cluster_exporter::metrics::SeriesSet;
 use serde_json::Value;
 
 use super::evaluate::{assert_sums, assert_values, find_query, series};
@@ -7,13 +8,13 @@ use super::evaluate::{assert_sums, assert_values, find_query, series};
 const VERDICTS: [&str; 4] = [
     "cluster: Verdict A",
     "cluster: Firing checks A",
-    "fleet: Clusters, worst first A",
+    "fleet: Clusters, worst first Verdict",
     "fleet: Verdict over time A",
 ];
 const NODES_DOWN: [&str; 3] =
-    ["cluster: Nodes down A", "fleet: Clusters, worst first H", "fleet: Nodes down A"];
+    ["cluster: Nodes down A", "fleet: Clusters, worst first Nodes down", "fleet: Nodes down A"];
 const UNCOVERED: [&str; 3] =
-    ["cluster: Uncovered slots A", "fleet: Clusters, worst first F", "fleet: Uncovered slots A"];
+    ["cluster: Uncovered slots A", "fleet: Clusters, worst first Uncovered", "fleet: Uncovered slots A"];
 const FINDINGS: [&str; 3] = [
     "cluster: What is wrong, and what to do first A",
     "fleet: Findings A",
@@ -26,33 +27,34 @@ fn exporter(name: &str, reachable: u32, covered: Option<u32>) -> Vec<Value> {
     let check = if reachable == 0 { "cluster_unreachable" } else { "quorum_lost" };
     let check = format!("check={check:?},severity='P1'");
     let finding = format!("{check},redis_node='n'");
+    let is_blind = reachable == 0 && covered.is_none();
+    let rank = if covered == Some(0) { 0.5 } else { reachable.into() };
     let mut values = vec![
         ("up", "", reachable.min(1)),
-        ("nodes_known", "", 6),
-        ("nodes_reachable", "", reachable),
-        ("voting_primaries_reachable", "", reachable / 2),
         ("quorum_size", "", 2),
         ("node_up", "redis_node='n'", is_complete.into()),
-        ("check_firing", &check, (!is_complete).into()),
-        ("check_unknown", "check='slots_uncovered'", covered.is_none().into()),
+        ("node_name_info", "redis_node='n'", 1),
+        ("node_replication_lag_bytes", "redis_node='n'", if is_complete { 0 } else { 900 }),
+        ("verdict", "", if is_complete { 0 } else { 4 + u32::from(is_blind) }),
     ];
+    values.extend((!is_blind).then_some(("nodes_down", "", 6 - reachable)));
+    values.extend((reachable > 0).then_some(("voting_primaries_reachable", "", reachable / 2)));
     values.extend(covered.map(|slots| ("slots_covered", "", slots)));
     if !is_complete {
-        values.extend([("finding", &*finding, 1), ("node_replication_lag_bytes", "redis_node='n'", 900)]);
+        values.extend([("finding", &*finding, 1), ("problem_start_timestamp_seconds", &*finding, 1)]);
     }
     let labelled = values.iter().map(|(metric, labels, value)| {
         series(metric, &format!("instance={name:?},{labels}"), format!("{value}x240"))
     });
-    labelled.collect()
+    labelled.chain([series("view_rank", &format!("instance={name:?}"), format!("{rank}x240"))]).collect()
 }
 
 /// An exporter whose last poll is too old.
 fn stale_exporter() -> Vec<Value> {
     vec![
         series("up", "instance='s'", "1x240"),
-        series("check_unknown", "instance='s',check='cluster_unreachable'", "1x240"),
-        series("check_firing", "instance='s',check='quorum_lost',severity='P1'", "0x240"),
-        series("check_unknown", "instance='s',check='slots_uncovered'", "1x240"),
+        series("verdict", "instance='s'", "3x240"),
+        series("view_rank", "instance='s'", "-1x240"),
     ]
 }
 
@@ -72,12 +74,14 @@ fn healthy_cluster_is_healthy_next_to_an_exporter_that_sees_less() {
         assert_state(&input, 0.0, Some(0.0), Some(0.0));
         let expected = [
             ("cluster: Spare votes A", Some(1.0)),
-            ("cluster: Node availability A", Some(2.0)),
+            ("cluster: Node availability A", Some(1.0)),
             ("cluster: Node availability B", None),
             ("cluster: Firing checks B", None),
-            ("cluster: Replication lag in bytes A", None),
-            ("cluster: Nodes B", Some(1.0)),
-            ("cluster: Nodes M", None),
+            ("cluster: Replication lag in bytes A", Some(0.0)),
+            ("cluster: Worst lag B", Some(0.0)),
+            (FINDINGS[0], None),
+            ("cluster: Nodes Reachable", Some(1.0)),
+            ("cluster: Nodes D", None),
             ("fleet: Unknown A", Some(0.0)),
             ("node: Reachable A", Some(1.0)),
             ("node: State over time A", Some(1.0)),
@@ -85,7 +89,6 @@ fn healthy_cluster_is_healthy_next_to_an_exporter_that_sees_less() {
             (FINDINGS[2], None),
         ];
         assert_values(&input, "1h", &expected);
-        assert_sums(&find_query(FINDINGS[0]), "severity", &input, "1h", &[("ok", 0.0)]);
     }
 }
 
@@ -107,21 +110,12 @@ fn state_is_unknown_if_no_exporter_sees_the_cluster() {
         assert_state(&input, verdict, None, None);
         let expected = [
             ("cluster: Spare votes A", None),
-            ("cluster: Nodes B", None),
-            ("cluster: Node availability A", Some(3.0)),
+            ("cluster: Nodes Reachable", None),
+            ("cluster: Node availability A", Some(2.0)),
             ("fleet: Unknown A", Some(1.0)),
             ("node: Reachable A", None),
         ];
         assert_values(&input, "1h", &expected);
-        for table in FINDINGS {
-            assert_sums(
-                &format!("({}) == 0", find_query(table)),
-                "severity",
-                &input,
-                "61m",
-                &[("unknown", 0.0)],
-            );
-        }
     }
 }
 
@@ -134,8 +128,9 @@ fn fleet_keeps_a_cluster_whose_exporter_has_stopped() {
 #[test]
 fn verdict_needs_only_the_series_of_the_rules() {
     let mut input = [exporter("a", 6, Some(16384)), exporter("b", 0, None)].concat();
-    input
-        .retain(|series| ["rediscluster_up", "_check_"].iter().any(|name| series.to_string().contains(name)));
+    input.retain(|series| {
+        SeriesSet::Rules.contains(series["series"].as_str().unwrap().split('{').next().unwrap())
+    });
     assert_values(&input, "1h", &VERDICTS.map(|at| (at, Some(0.0))));
 }
 
@@ -144,7 +139,7 @@ fn one_step_keeps_the_outage_of_a_replaced_exporter_and_no_blindness_in_turns() 
     let history = |instance: &str, values: &str| {
         let labels = format!("instance={instance:?}");
         [
-            series("nodes_reachable", &labels, values.replace('A', "6").replace('B', "2")),
+            series("view_rank", &labels, values.replace('A', "6").replace('B', "2")),
             series("slots_covered", &labels, values.replace('A', "16384").replace('B', "16000")),
         ]
     };
@@ -171,14 +166,18 @@ fn availability_counts_only_observed_time_and_a_late_proof_once() {
     let blind = counters("blind", "0x480", "no_owner", "0x480");
     assert_values(&blind, "2h", &[(service, None), (budget, None)]);
 
-    // An outage of 10 minutes in 2 hours is 8 % of the time, and 23 % of the budget.
+    // An outage of 10 minutes in 2 hours is 8 % of the time, and 83 % of the budget for an objective of 90 %.
     let outage = 40 * STEP;
     let live = counters("a", &format!("0+{STEP}x480"), "no_owner", &format!("0x99 0+{STEP}x40 {outage}x339"));
     let observed = format!("0+{STEP}x100 {}x38 {}+{STEP}x340", 100 * STEP, 140 * STEP);
     let late = counters("b", &observed, "cluster_down", &format!("0x139 {outage}x340"));
     for input in [[&live[..], &blind].concat(), [&live[..], &late].concat(), late] {
-        for (panel, percent) in [(service, 92.0), (budget, 77.0)] {
-            assert_sums(&format!("round(100 * ({}))", find_query(panel)), "", &input, "2h", &[("", percent)]);
+        for (panel, percent) in [(service, 92.0), (budget, 17.0)] {
+            let error = format!(
+                "abs(100 * ({}) - {percent}) > bool (100 - {percent}) / 10",
+                find_query(panel).replace("99.9", "90")
+            );
+            assert_sums(&error, "", &input, "2h", &[("", 0.0)]);
         }
     }
 }

@@ -2,34 +2,27 @@
 
 use super::assert_no_problems;
 use super::evaluate::{assert_sums, assert_values, find_query, series};
-use super::file::{Dashboard, all_dashboards, text};
-
-/// Limits, counts of events, and the graphs of averages.
-const WITHOUT_PEAKS: [&str; 10] = [
-    "cluster: Response time and stalls B",
-    "node: Response time and stalls B",
-    "cluster: Gossip messages by node B",
-    "cluster: Gossip messages by node C",
-    "cluster: Failovers and topology changes A",
-    "cluster: Failovers and topology changes B",
-    "fleet: Topology changes A",
-    "fleet: Topology changes B",
-    "fleet: Requests per second A",
-    "node: Memory E",
-];
+use super::file::{Dashboard, all_dashboards, list, text};
 
 #[test]
-fn every_graph_reads_the_whole_step() {
+fn every_graph_of_a_gauge_reads_the_whole_step() {
     let mut problems = Vec::new();
     for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
+        let overrides = list(&panel.json["fieldConfig"]["overrides"]);
         for target in panel.targets().iter().filter(|target| target["instant"] != true) {
-            let (at, expr) =
-                (format!("{} {}", panel.location(), text(&target["refId"])), text(&target["expr"]));
-            if !expr.contains("[$__interval") && !WITHOUT_PEAKS.contains(&&*at) {
+            let (at, expr) = (panel.location(), text(&target["expr"]));
+            let is_limit = overrides
+                .iter()
+                .any(|it| it["matcher"]["options"] == target["refId"] && it.to_string().contains("dash"));
+            let without_names = expr.split("group_left (name)").next().unwrap();
+            if !without_names.contains("[$__rate_interval") && !expr.contains("_total{") && !is_limit {
                 problems.push(format!("{at}: reads only one sample of each step"));
             }
-            if expr.contains("[$__interval:30s]") && panel.json["interval"] != "30s" {
+            if expr.contains(":30s]") && panel.json["interval"] != "30s" {
                 problems.push(format!("{at}: a step can be shorter than that of its subquery"));
+            }
+            if expr.replace(":30s]", "").replace("[30s]", "").contains("s]") {
+                problems.push(format!("{at}: 30 days may have too many points for VictoriaMetrics"));
             }
         }
     }
@@ -41,10 +34,12 @@ fn short_peaks_and_dips_keep_their_height() {
     let once = |normal: u32, extreme: u32| format!("{normal}x170 {extreme} {normal}x70");
     let node = "redis_node='n'";
     let input = [
-        series("nodes_reachable", "", once(6, 4)),
         series("slots_covered", "", once(16384, 16000)),
         series("slots_uncovered", "reason='unassigned'", once(0, 384)),
-        series("check_firing", "check='slots_uncovered',severity='P1'", once(0, 1)),
+        series("view_rank", "", once(6, 4)),
+        series("verdict", "", once(0, 4)),
+        series("finding", "check='slots_uncovered',severity='P1'", "_x171 1 stale"),
+        series("node_name_info", node, "1x240"),
         series("node_up", node, once(1, 0)),
         series("node_keys", node, once(50, 3)),
         series("node_replication_lag_bytes", node, once(0, 70)),
@@ -56,18 +51,19 @@ fn short_peaks_and_dips_keep_their_height() {
         ("cluster: Uncovered slots by reason A", 384.0),
         ("cluster: Replication lag in bytes A", 70.0),
         ("cluster: Fragmentation in bytes A", 300.0),
-        ("cluster: Gossip messages by node A", 100.0),
-        ("cluster: Firing checks B", 4.0),
+        ("cluster: Firing checks B", 6.0),
         ("cluster: Node availability B", 0.0),
-        ("cluster: Nodes by role B", 4.0),
         ("fleet: Uncovered slots A", 384.0),
         ("fleet: Highest replication lag A", 70.0),
         ("fleet: Verdict over time A", 4.0),
-        ("node: Bus messages sent A", 100.0),
         ("node: Keys A", 3.0),
         ("node: State over time A", 0.0),
     ];
     assert_values(&input, "1h", &expected.map(|(at, value)| (at, Some(value))));
+    // A burst is spread over its step, and does not get lost.
+    for rate in ["cluster: Gossip messages by node A", "node: Bus messages sent A"] {
+        assert_sums(&format!("round({})", find_query(rate)), "", &input, "1h", &[("", 5.0)]);
+    }
 }
 
 #[test]
@@ -83,4 +79,16 @@ fn failover_is_marked_anywhere_in_a_step() {
         "1h",
         &[("cluster: annotation Failovers", None)],
     );
+}
+
+#[test]
+fn failover_is_one_bar_although_two_exporters_count_it_in_different_steps() {
+    let input = [
+        series("failovers_total", "instance='a'", "0x239 1x240"),
+        series("failovers_total", "instance='b'", "0x241 1x240"),
+        series("view_rank", "", "6x480"),
+    ];
+    for (time, bar) in [("30m", 0.0), ("60m", 1.0), ("90m", 0.0)] {
+        assert_values(&input, time, &[("cluster: Failovers and topology changes A", Some(bar))]);
+    }
 }

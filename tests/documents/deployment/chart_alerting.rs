@@ -59,7 +59,10 @@ fn each_priority_has_its_receivers_with_their_secrets() {
     let sizes = list(&spec["receivers"]).iter().map(|receiver| receiver.as_object().unwrap().len() - 1);
     assert_eq!(Vec::from_iter(sizes), [0, 2, 1, 2, 0]);
     assert_eq!(at(spec, "/receivers/4/name"), at(spec, "/route/routes/0/receiver"));
-    assert_eq!(*at(spec, "/route/routes/2/groupBy"), json!(["redis_cluster", "alertname"]));
+    assert_eq!(
+        *at(spec, "/route/routes/2/groupBy"),
+        json!(["redis_cluster", "alertname", "redis_environment", "cluster"])
+    );
     // The operator loads no file with templates.
     let text = as_text(at(spec, "/receivers/1/slackConfigs/0/text"));
     assert!(

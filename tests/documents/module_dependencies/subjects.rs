@@ -155,7 +155,11 @@ fn only_checks_quote_the_codes_of_checks() {
         let is_in_subject = strip_module(&file.module, CHECKS_MODULE).len() > 1;
         // The reasons of `ok-to-stop` have codes of their own.
         let has_reasons = file.name.starts_with("src/analysis/maintenance/ok_to_stop");
-        !is_in_subject && !has_reasons && file.texts.iter().any(|(_, text)| is_code(text))
+        let links_to_runbooks = file.name.starts_with("src/output/generated/dashboards/");
+        !is_in_subject
+            && !has_reasons
+            && !links_to_runbooks
+            && file.texts.iter().any(|(_, text)| is_code(text))
     });
     // A metric and two kinds of events, which are logged, have the same names as checks.
     assert_eq!(

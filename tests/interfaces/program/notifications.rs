@@ -1,11 +1,15 @@
 //! Notifications as people get them: a real Alertmanager sends the exporter's texts to mocks of the five services.
 
 mod alertmanager;
+mod faults;
 mod groups;
-mod length;
+mod older_files;
 
 use std::time::Duration;
 
+use redis_cluster_exporter::checks::CHECKS;
+use redis_cluster_exporter::generated::alert_name;
+use redis_cluster_exporter::model::alert::Alert;
 use serde_json::{Value, json};
 
 use crate::common::exporter::{CLUSTER, Exporter};
@@ -28,16 +32,36 @@ fn start_alertmanagers() -> impl Iterator<Item = Alertmanager> {
         .map(|(it, names)| Alertmanager::start(&it, names))
 }
 
+/// An alert with a made-up text, which has at most one step.
 fn to_alert(check: &str, priority: &str, text: &str, exporter: &str) -> Value {
+    let (summary, step) = text.split_once(" First: ").unwrap_or((text, ""));
+    let (headline, finding) = summary.split_at(summary.find(". ").map_or(summary.len(), |end| end + 1));
     json!({
-        "labels": { "alertname": check, "redis_cluster": CLUSTER, "priority": priority },
+        "labels": { "alertname": check, "check": check, "redis_cluster": CLUSTER, "priority": priority },
         "annotations": {
             "description": format!("{CLUSTER}: {text}"),
+            "headline": headline, "finding": finding.trim_start(), "first_step": step,
             "status_url": format!("http://{exporter}/clusters/{CLUSTER}"),
             "runbook_url": format!("http://{exporter}/runbooks/{check}"),
         },
         "startsAt": "2020-01-01T00:00:00Z",
     })
+}
+
+/// An alert of the exporter, as the rules make it.
+fn convert_alert(due: &Alert, exporter: &str) -> Value {
+    let (message, check) =
+        (due.message.as_ref().unwrap(), CHECKS.iter().find(|it| it.code == due.check).unwrap());
+    let mut alert =
+        to_alert(due.check, due.severity.as_str(), &due.text.as_ref().unwrap().replace('\n', ""), exporter);
+    alert["labels"]["alertname"] = json!(alert_name(check));
+    alert["labels"]["redis_shard"] = json!(*due.place.shard);
+    alert["labels"]["redis_node"] = json!(*due.place.node);
+    alert["annotations"]["summary"] = json!(check.summary);
+    alert["annotations"]["headline"] = json!(message.headline);
+    alert["annotations"]["finding"] = json!(message.finding);
+    alert["annotations"]["first_step"] = json!(message.first_step);
+    alert
 }
 
 /// The alert of a check that is due in a cluster, as the rules make it, and its first command.
@@ -46,11 +70,7 @@ fn find_alert(cluster: &Cluster, check: &str, exporter: &str) -> (Value, String)
     let mut polls = (0..200).map(|poll| analyzer.poll(&cluster.clone().later(Duration::from_secs(poll * 5))));
     let checked = polls.find(|checked| checked.is_due(check) == Some(true)).unwrap();
     let alert = checked.0.alerts.iter().find(|alert| alert.check == check && alert.is_due).unwrap();
-    let text = alert.text.as_deref().unwrap().replace('\n', "");
-    (
-        to_alert(check, alert.severity.as_str(), &text, exporter),
-        commands(&checked, check)[0].replace(" --yes", ""),
-    )
+    (convert_alert(alert, exporter), commands(&checked, check)[0].replace(" --yes", ""))
 }
 
 /// The text as the reader sees it.
@@ -64,17 +84,12 @@ fn unescape(service: &str, message: &Message) -> String {
     }
 }
 
-fn assert_links_work(service: &str, message: &Message, exporter: &Exporter, check: &str) {
+fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
     let start = format!("http://{}", exporter.address);
     let paths =
         message.text.split(&start).skip(1).filter_map(|rest| rest.split(['|', ')', '"', '\n']).next());
-    let mut paths = std::collections::BTreeSet::from_iter(paths.map(str::to_owned));
+    let paths = std::collections::BTreeSet::from_iter(paths.map(str::to_owned));
     let page = format!("/clusters/{CLUSTER}");
-    let is_resolved = message.title.starts_with("Resolved");
-    assert_eq!(paths.remove(&format!("{page}#incidents")), is_resolved, "{message:#?}");
-    paths.extend(is_resolved.then(|| page.clone()));
-    // A long message in Slack has no room for the runbook.
-    paths.extend((service == "slack").then(|| format!("/runbooks/{check}")));
     assert_eq!(Vec::from_iter(&paths), [&page, &format!("/runbooks/{check}")]);
     for path in paths {
         assert_eq!(exporter.get(&path, "").unwrap().code, 200, "{path}");
@@ -115,7 +130,7 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
                     "{command}: {message:#?}"
                 );
                 assert!(!text.contains("` `"), "two commands in one line: {message:#?}");
-                assert_links_work(service, &message, &exporter, check);
+                assert_links_work(&message, &exporter, check);
             }
             alert["endsAt"] = json!("2020-01-01T01:00:00Z");
             for (service, message) in alertmanager.send(&[alert]) {
@@ -132,8 +147,7 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
                         "{message:#?}"
                     );
                     assert!(!message.text.contains("redis-cli"), "{message:#?}");
-                    assert!(message.text.contains("The alert fired from Jan 1, "), "{message:#?}");
-                    assert_links_work(service, &message, &exporter, check);
+                    assert_links_work(&message, &exporter, check);
                 }
             }
         }
@@ -143,12 +157,12 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
 #[test]
 fn large_group_stays_within_the_limits_and_has_one_whole_step() {
     let command = format!("redis-cli CONFIG SET a '*' && echo {} >/dev/null", "_x".repeat(300));
-    let steps = format!(" First: Run: `{command}` (Caution: one.) Step 2: Run: `{command}` (Caution: two.)");
+    let steps = format!(" First: Run: `{command}` (Caution: one.)");
     let mut alerts = Vec::new();
     for node in 10..40 {
         let text = format!(
             "Nöde 10.0.0.{node}:6379 has {}much. Second sentence.{steps}",
-            "10.0.0.1:6379 ".repeat(30)
+            "10.0.0.1:6379 ".repeat(15)
         );
         alerts.push(to_alert("node_slow", "P2", &text, "exporter.example"));
         alerts[node - 10]["labels"]["redis_node"] = json!(node.to_string());
@@ -158,22 +172,13 @@ fn large_group_stays_within_the_limits_and_has_one_whole_step() {
     for alertmanager in start_alertmanagers() {
         for (service, message) in alertmanager.send(&alerts) {
             let (title, text) = (&message.title, unescape(service, &message));
-            let limit = if service == "opsgenie" { 130 } else { 270 };
-            let is_cut_after_word = title.ends_with(":6379… (30 alerts)") && title.chars().count() <= limit;
-            assert!(
-                service == "email" || (is_cut_after_word && message.text.chars().count() < 8000),
-                "{message:#?}"
-            );
+            let is_cut_after_word = title.ends_with(":6379… (30 alerts)") && title.chars().count() <= 130;
+            assert_eq!(is_cut_after_word, service == "opsgenie", "{message:#?}");
+            assert!(service == "email" || (title.len() <= 1024 && message.text.len() < 8000), "{message:#?}");
             let plain = text.split("text/html").next().unwrap();
-            let whole =
-                ["one", "two"].map(|word| plain.matches(&format!("`{command}` (Caution: {word}.)")).count());
-            if service == "slack" {
-                assert!(title.len() + message.text.trim_end().len() <= 700, "{message:#?}");
-                assert!(!plain.contains("redis-cli") && plain.contains("\nAlso: 11, 12"), "{message:#?}");
-                continue;
-            }
-            assert_eq!((whole, plain.matches("redis-cli").count()), ([1, 0], 1), "{message:#?}");
-            assert!(plain.matches("Nöde").count() == 10 && plain.contains("has 30 alerts"), "{message:#?}");
+            let counts = [&*format!("`{command}` (Caution: one.)"), "redis-cli", "Also firing"]
+                .map(|it| plain.matches(it).count());
+            assert_eq!(counts, [1, 1, 9], "{message:#?}");
         }
     }
 }
@@ -191,24 +196,6 @@ fn alert_about_clients_does_not_join_the_group_of_another_alert() {
 }
 
 #[test]
-fn alert_about_clients_comes_first_in_a_group_of_other_routes() {
-    let alerts =
-        [("NodeFailed", "Node has failed."), ("RequestsFailing", "Requests fail.")].map(|(name, text)| {
-            let mut alert = to_alert(&format!("RedisCluster{name}"), "P2", text, "exporter.example");
-            alert.as_object_mut().unwrap().remove("startsAt");
-            alert
-        });
-    let alertmanager = tool("RCE_ALERTMANAGER", "alertmanager");
-    if available(&alertmanager) {
-        let Message { title, text, .. } =
-            &Alertmanager::start_with(&alertmanager, &SERVICES[..1], groups::group_by_cluster).send(&alerts)
-                ["slack"];
-        assert_eq!(*title, format!("P2 {CLUSTER}: Requests fail. (2 alerts)"));
-        assert!(text.contains("Node has failed.") && !text.contains("Requests fail."), "{text}");
-    }
-}
-
-#[test]
 fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_message() {
     let cause = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
     let mut alerts = Vec::new();
@@ -216,25 +203,26 @@ fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_me
         let cluster = format!("cluster-{number:03}");
         let labels = json!({ "alertname": "RedisClusterClusterUnreachable", "priority": "P1", "together": "true",
             "redis_cluster": cluster, "redis_owner": "<a>", "redis_environment": "test" });
-        let description = format!("{cluster}: {cause} No node replies. First: Test a node.");
-        alerts.push(json!({ "labels": labels, "annotations": { "description": description } }));
+        let annotations =
+            json!({ "headline": cause, "finding": "No node replies.", "first_step": "Test a node." });
+        alerts.push(json!({ "labels": labels, "annotations": annotations }));
     }
     let mut alone = to_alert("node_slow", "P2", "Node is slow.", "exporter.example");
     alone["labels"]["redis_environment"] = json!("test");
     for alertmanager in start_alertmanagers() {
         for (service, message) in alertmanager.send(&alerts) {
-            let text = unescape(service, &message).replace("&lt;", "<");
+            let text = unescape(service, &message);
             let owner = match service {
                 "slack" => "&lt;a&gt;",
                 "teams" => r"\<a>",
                 _ => "<a>",
             };
             assert!(
-                service == "email" || message.title == format!("P1 {owner}: {cause} (200 alerts)"),
+                service == "email" || message.title == format!("P1 ({owner}, test): {cause} (200 alerts)"),
                 "{message:#?}"
             );
             assert!(
-                text.contains("Clusters: cluster-000, cluster-001, ") && text.contains(", …"),
+                text.contains("Clusters: cluster-000, cluster-001, ") && !text.contains("cluster-050"),
                 "{message:#?}"
             );
             assert!(
@@ -283,9 +271,9 @@ fn printed_command_sends_a_test_page_and_other_alerts_have_their_summary() {
             "annotations": { "summary": "No exporter: none is scraped.", "description": "For long. First: look." },
         });
         for message in alertmanager.send(&[about_exporter]).into_values() {
-            assert_eq!(message.title, "P2 No exporter: none is scraped.");
+            assert_eq!(message.title, "P2: No exporter: none is scraped.");
             assert!(
-                message.text.contains("For long.") && message.text.contains("\nFirst: look."),
+                message.text.contains("For long.") && message.text.contains(" First: look."),
                 "{message:#?}"
             );
         }

@@ -72,6 +72,8 @@ pub(super) fn format_test_page(receivers: &Receivers, target: &str, grafana: Opt
     let mut alert = json!([{
         "labels": { "alertname": "RedisClusterTestPage", "redis_cluster": "test", "priority": priority.as_str() },
         "annotations": {
+            "headline": "This is a test page.",
+            "finding": "It is resolved after five minutes.",
             "description": "test: This is a test page. It is resolved after five minutes.",
             "status_url": format!("http://{target}/"),
         },

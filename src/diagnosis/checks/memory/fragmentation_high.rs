@@ -13,6 +13,7 @@ mod gaps;
 mod lost_memory;
 
 use crate::checks::prelude::*;
+use crate::model::check_limits::Limits;
 use lost_memory::LostMemory;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -39,6 +40,11 @@ pub(in crate::checks) fn is_loading_or_forking(node: Node<'_>) -> bool {
     ["loading", "async_loading"].iter().any(|field| node.text(field) == Some("1")) || node.has_child_process()
 }
 
+/// The wasted bytes above which the ratio of a node counts, if it uses so many bytes.
+pub fn compute_fragmentation_limit(limits: &Limits, used: f64) -> f64 {
+    (limits.fragmentation_bytes as f64).max(limits.fragmentation_used_ratio * used)
+}
+
 fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckState {
     let is_in_gaps = || LostMemory::from_info(node, node.amount("mem_fragmentation_bytes"), 0).is_in_gaps();
     if is_loading_or_forking(node) && !(gaps::is_paused(context, node) && is_in_gaps()) {
@@ -50,8 +56,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     let (Some(ratio), Some(lost), Some(used)) = (ratio, lost, used) else {
         return Unknown(format!("{node} does not report its fragmentation"));
     };
-    let least =
-        (context.limits.fragmentation_bytes as f64).max(context.limits.fragmentation_used_ratio * used);
+    let least = compute_fragmentation_limit(context.limits, used);
     if ratio <= limit || lost <= least {
         return Clear;
     }

@@ -11,6 +11,7 @@ mod publish;
 mod regular_pings;
 
 use crate::checks::prelude::*;
+use crate::model::check_limits::Limits;
 use crate::model::formats::format_byte_rate;
 use crate::model::node_snapshot::ClusterInfo;
 use crate::trackers::counter_rates::Counter;
@@ -55,6 +56,11 @@ fn has_moved_slots(context: &Context<'_>, node: Node<'_>) -> bool {
     })
 }
 
+/// The messages per second above which the check fires, if a healthy node sends at most `bound`.
+pub fn compute_gossip_limit(limits: &Limits, bound: f64) -> f64 {
+    (bound * limits.gossip_factor).min(limits.gossip_messages_per_second.max(bound))
+}
+
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(rate) = context.rate_of_last_minute(node, Counter::GossipMessages) else {
         return Unknown(format!(
@@ -64,7 +70,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let limits = context.limits;
     let (nodes, timeout) = (context.view.members.len(), context.node_timeout());
     let bound = context.view.max_bus_message_rate(timeout);
-    let limit = (bound * limits.gossip_factor).min(limits.gossip_messages_per_second.max(bound));
+    let limit = compute_gossip_limit(limits, bound);
     let excuse = (rate > limit).then(|| find_excuse(context, node, rate)).flatten();
     let publish = PublishLoad::measure(context, node);
     let too_much = publish.filter(|load| load.bytes > limits.publish_bytes_per_second as f64);

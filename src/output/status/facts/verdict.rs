@@ -27,7 +27,7 @@ impl Verdict {
     }
 
     /// Returns a number that is higher for worse verdicts: P1, unknown, P2, P3, ok.
-    pub(in crate::status) fn rank(self) -> u8 {
+    pub(crate) fn rank(self) -> u8 {
         match self {
             Self::Firing(Severity::P1) => 4,
             Self::Unknown => 3,

@@ -208,7 +208,7 @@ fn page_inhibits_the_alerts_about_limit_and_certificate_only_in_its_shard() {
     for alert in ["RedisClusterClientsNearLimit", "RedisClusterCertExpiring"] {
         let matching = rules.iter().filter(|rule| rule["target_matchers"].to_string().contains(alert));
         let equal = Vec::from_iter(matching.map(|rule| rule["equal"].to_string()));
-        assert_eq!(equal, [r#"["redis_cluster","redis_shard"]"#], "{alert}");
+        assert_eq!(equal, [r#"["redis_cluster","redis_shard","redis_environment","cluster"]"#], "{alert}");
     }
 }
 

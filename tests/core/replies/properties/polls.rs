@@ -237,8 +237,8 @@ proptest! {
             .collect();
         let mut text = exposition_of(&renamed.replies());
         for (new, old) in &names {
-            // The texts of alerts name nodes, too.
-            text = text.replace(new, old);
+            // The texts of alerts name nodes, too, and their files have the beginning of an id.
+            text = text.replace(new, old).replace(&format!("keys-{new:.8}"), &format!("keys-{old:.8}"));
         }
         // A node without an address is shown by its id, so its lines have another position.
         let before = exposition_of(&cluster.replies());

@@ -9,11 +9,11 @@ use crate::common::real_servers::available;
 use crate::common::tools::tool;
 
 /// Changes the routes so that all alerts of a cluster and a priority share a group.
-pub(super) fn group_by_cluster(config: String) -> String {
-    config.replace("[redis_cluster, alertname]", "[redis_cluster]")
+fn group_by_cluster(config: String) -> String {
+    config.replace("[redis_cluster, alertname,", "[redis_cluster,")
 }
 
-fn start(services: &'static [&'static str], change: fn(String) -> String) -> Option<Alertmanager> {
+pub(super) fn start(services: &'static [&'static str], change: fn(String) -> String) -> Option<Alertmanager> {
     let program = tool("RCE_ALERTMANAGER", "alertmanager");
     available(&program).then(|| Alertmanager::start_with(&program, services, change))
 }
@@ -26,7 +26,7 @@ fn in_shard(name: &str, priority: &str, shard: &str) -> Value {
     alert
 }
 
-fn resolve(mut alert: Value) -> Value {
+pub(super) fn resolve(mut alert: Value) -> Value {
     alert["endsAt"] = json!("2020-01-01T01:00:00Z");
     alert
 }
@@ -61,7 +61,7 @@ fn end_of_an_alert_that_was_never_sent_is_in_no_message_of_another_check() {
 fn end_of_an_alert_that_was_never_sent_is_no_title_of_its_group() {
     let Some(alertmanager) = start(&SERVICES[..1], group_by_cluster) else { return };
     for (unsent, shard, title) in
-        [("NodeFailed", "s2", "NodeFailed."), ("ConfigDrift", "s3", "No alert of this group fires any more.")]
+        [("NodeFailed", "s2", "NodeFailed: it hurts."), ("ConfigDrift", "s3", "Several problems.")]
     {
         let sent = in_shard("NodeFailed", "P2", shard);
         alertmanager.send(std::slice::from_ref(&sent));
@@ -72,46 +72,49 @@ fn end_of_an_alert_that_was_never_sent_is_no_title_of_its_group() {
 }
 
 #[test]
-fn end_of_one_problem_on_several_nodes_has_its_name_and_their_addresses() {
+fn environments_neither_inhibit_each_other_nor_share_an_incident() {
+    let Some(alertmanager) = start(&SERVICES[1..2], |config| config) else { return };
+    for label in ["redis_environment", "cluster"] {
+        let find_incident = |name, environment| {
+            let mut alert = in_shard(name, "P1", "s1");
+            alert["labels"][label] = json!(environment);
+            let message = &alertmanager.send(&[alert])["pagerduty"];
+            assert_eq!(message.title, format!("P1 {CLUSTER} ({environment}): {name} in s1."));
+            message.incident.clone()
+        };
+        find_incident("ClusterUnreachable", "staging");
+        assert_ne!(find_incident("SlotsUncovered", "production"), find_incident("SlotsUncovered", "test"));
+    }
+}
+
+#[test]
+fn message_about_full_memory_begins_with_the_refused_commands() {
     let Some(alertmanager) = start(&SERVICES[..1], |config| config) else { return };
-    let alerts = ["1", "2", "3"].map(|node| {
-        let mut alert = in_shard("MemoryExhaustion", "P1", node);
-        let details = "Clients were affected. ".repeat(20);
-        let text =
-            format!("{CLUSTER}: Ended at 10:00:0{node} UTC: Full memory (10.0.0.{node}:6379). {details}");
-        alert["annotations"]["description"] = json!(text);
+    let mut alerts = ["MemoryExhaustion", "CommandsRefused"].map(|name| {
+        let mut alert = in_shard(name, "P1", "s1");
+        alert["annotations"]["first_step"] = json!("Free memory.");
+        alert.as_object_mut().unwrap().remove("startsAt");
         alert
     });
-    alertmanager.send(&alerts[..1]);
-    let message = &alertmanager.send(&alerts.map(resolve))["slack"];
-    assert_eq!(message.title, format!("Resolved: P1 {CLUSTER}: Full memory. (3 alerts)"));
-    assert!(message.text.contains("Also: 10.0.0.2:6379, 10.0.0.3:6379"), "{message:#?}");
+    alerts[1]["labels"]["related_check"] = json!("memory_exhaustion");
+    let message = &alertmanager.send(&alerts)["slack"];
+    assert_eq!(message.title, format!("P1 {CLUSTER}: CommandsRefused in s1. (2 alerts)"));
+    assert!(
+        message.text.starts_with(&format!(
+            "First: Free memory.\nAlso firing in {CLUSTER}: MemoryExhaustion in s1.\n"
+        )),
+        "{message:#?}"
+    );
 }
 
 #[test]
-fn short_message_names_each_other_alert_once() {
-    let Some(alertmanager) = start(&SERVICES[..1], group_by_cluster) else { return };
-    let alerts = [("RequestsFailing", "a"), ("NodeFailed", "b "), ("NodeFailed", "c "), ("NodeFailed", "d ")]
-        .map(|(name, shard)| {
-            let mut alert = in_shard(name, "P2", &shard.repeat(110));
-            alert.as_object_mut().unwrap().remove("startsAt");
-            alert
-        });
-    let text = &alertmanager.send(&alerts)["slack"].text;
-    assert!(text.contains("Also: RedisClusterNodeFailed\n"), "{text}");
-}
-
-#[test]
-fn message_links_to_the_dashboard_and_names_its_time() {
+fn message_links_to_the_dashboard() {
     let url = "http://grafana.example/d/rediscluster-cluster?var-redis_cluster=a%20b";
     let mut alert = in_shard("NodeFailed", "P2", "s1");
     alert["annotations"]["dashboard_url"] = json!(url);
     for alertmanager in start_alertmanagers() {
         for message in alertmanager.send(std::slice::from_ref(&alert)).into_values() {
-            assert!(
-                message.text.contains(url) && message.text.contains("Alert fired Jan 1, 00:00 UTC"),
-                "{message:#?}"
-            );
+            assert!(message.text.contains(url), "{message:#?}");
         }
     }
 }

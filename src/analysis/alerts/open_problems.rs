@@ -1,0 +1,133 @@
+//! The problems that the dashboards list: one for each firing check, also before its alert is due. Their texts are labels, and so
+//! change about as rarely as those of the alerts.
+
+use std::collections::BTreeMap;
+use std::iter::once;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::description::{Description, TextSources};
+use super::text::{MAX_AGE, MIN_TIME};
+use super::text_format::{Message, Parts, split_first_sentence};
+use crate::advice::Step;
+use crate::checks::CheckResult;
+use crate::model::finding::{Finding, Severity};
+use crate::model::time::MonotonicTime;
+
+/// For how long the text of a new problem follows its quantities. They are at their limits when it begins.
+const NEW_FOR: Duration = Duration::from_secs(600);
+
+/// A firing check, described by one of its findings.
+#[derive(Clone, Debug)]
+pub struct OpenProblem {
+    pub check: &'static str,
+    pub severity: Severity,
+    /// Empty unless the finding concerns exactly one node.
+    pub node: Arc<str>,
+    /// The beginning of the oldest finding of the check.
+    pub since: MonotonicTime,
+    pub message: Arc<Message>,
+}
+
+/// The last text of each check. It stays after its finding, so that a flapping problem makes few series.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ProblemTexts(BTreeMap<&'static str, ProblemText>);
+
+#[derive(Clone, Debug)]
+struct ProblemText {
+    topic: Topic,
+    parts: Parts,
+    message: Arc<Message>,
+    written_at: MonotonicTime,
+    compared_at: MonotonicTime,
+}
+
+/// What selects the steps of a text. If that changes, the text is written again at once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Topic {
+    subject: String,
+    situation: &'static str,
+    cause: &'static str,
+    guard: Option<(&'static str, &'static str)>,
+}
+
+impl ProblemTexts {
+    /// Returns the problems in the order of the status page: the worst cause, its consequences, and then the next cause.
+    pub(super) fn update(&mut self, poll: &TextSources<'_>) -> Vec<OpenProblem> {
+        let mut problems = Vec::new();
+        for cause in poll.causes.group() {
+            for result in once(cause.check_result).chain(cause.consequences) {
+                let findings = result.state.findings();
+                let unexplained =
+                    findings.iter().find(|it| poll.causes.find_explanation(result, it).is_none());
+                let Some(finding) = unexplained.or(findings.first()) else { continue };
+                let since = result.since.iter().copied().min().unwrap_or(poll.view.polled_at);
+                problems.push(OpenProblem {
+                    check: result.check.code,
+                    severity: result.severity,
+                    node: if let [node] = &finding.subject.nodes[..] {
+                        Arc::clone(node)
+                    } else {
+                        Arc::default()
+                    },
+                    since,
+                    message: self.renew(result, finding, since, poll),
+                });
+            }
+        }
+        problems
+    }
+
+    fn renew(
+        &mut self,
+        result: &CheckResult,
+        finding: &Finding,
+        since: MonotonicTime,
+        poll: &TextSources<'_>,
+    ) -> Arc<Message> {
+        let (code, now) = (result.check.code, poll.view.polled_at);
+        let description = Description::new(result, finding, poll);
+        let cause = description.cause.0.check.code;
+        let topic = Topic {
+            subject: finding.subject.key(),
+            situation: finding.situation,
+            cause,
+            guard: description.find_guard(),
+        };
+        let known = self.0.get_mut(code).filter(|known| known.topic == topic);
+        if let Some(known) = known.as_ref().filter(|it| now.duration_since(it.compared_at) < MIN_TIME) {
+            return Arc::clone(&known.message);
+        }
+        let parts = if cause == code {
+            description.write(false).1
+        } else {
+            // A check with a lower limit has the same sentence as its cause.
+            let is_repeated = split_first_sentence(&finding.summary).0
+                == split_first_sentence(&description.cause.1.summary).0;
+            let summary = if is_repeated {
+                &(result.check.write_title(finding, poll.view) + ".")
+            } else {
+                &finding.summary
+            };
+            Parts::new(
+                summary,
+                &[Step { text: format!("Follow the steps of {cause}."), commands: Vec::new() }],
+            )
+        };
+        let is_settled = result.severity != Severity::P1 && now.duration_since(since) >= NEW_FOR;
+        if let Some(known) = known
+            && is_settled
+            && now.duration_since(known.written_at) < MAX_AGE
+            && known.parts.is_like(&parts)
+        {
+            known.compared_at = now;
+            return Arc::clone(&known.message);
+        }
+        let message = parts.to_message();
+        self.0.insert(
+            code,
+            ProblemText { topic, parts, message: Arc::clone(&message), written_at: now, compared_at: now },
+        );
+        message
+    }
+}

@@ -1,0 +1,43 @@
+//! How long an alert stays due after its problem: a minute, or longer if the values of the check fluctuate around their limit. A cause
+//! outlasts the alerts that it explains, so that no symptom notifies alone.
+
+use std::time::Duration;
+
+use crate::checks::{Check, find_check};
+
+/// How long every alert stays due after its problem: one scrape a minute sees it, and a problem that returns notifies once.
+const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
+
+/// How much longer a cause stays due than the alerts that it explains.
+const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
+
+/// How long an alert stays due after its problem.
+pub(super) fn time_after_end(check: &Check) -> Duration {
+    let mut longest = check.min_clear_time.max(MIN_TIME_AFTER_END);
+    for explained in check.explains {
+        if let Some(explained) = find_check(explained) {
+            longest = longest.max(time_after_end(explained) + EXTRA_TIME_OF_CAUSE);
+        }
+    }
+    longest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::CHECKS;
+
+    #[test]
+    fn causes_stay_due_for_longer_than_what_they_explain() {
+        for check in CHECKS {
+            for explained in check.explains.iter().filter_map(|code| find_check(code)) {
+                assert!(
+                    time_after_end(check) > time_after_end(explained),
+                    "{}, {}",
+                    check.code,
+                    explained.code
+                );
+            }
+        }
+    }
+}

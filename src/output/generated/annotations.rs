@@ -1,0 +1,90 @@
+//! The annotations of the alerts of the checks. They copy the labels of `rediscluster_alert_text`, and link to the exporter.
+//!
+//! The PrometheusRule repeats them for each alert, and `kubectl apply` allows it 256 KiB.
+
+/// The annotations that all alerts share. The text for rulers that cannot query recommends no change: whether one is safe depends on
+/// the situation. All parts use `first`, so that they are from the same exporter.
+const SHARED: &str = r#"
+            headline: >-
+              HEADLINE
+            finding: >-
+              FIND_TEXTBEFORE_FINDING{{ first . | label `finding` }}{{ end }}
+            first_step: >-
+              FIND_TEXT{{ first . | label `first_step` }}{{ end }}
+            # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
+            description: >-
+              {{ $labels.redis_cluster }}{{ with printf `MATCHERS`
+              VALUES
+              | printf `rediscluster_alert_text{%[1]s} or on () last_over_time(rediscluster_alert_text{%[1]s}[2m])
+              and on () max(rediscluster_alert{%[1]s}) == 0` | query }}:BEFORE_TEXT
+              {{ first . | label `text` }}{{ first . | label `more_steps` }}
+              {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
+              First: open the status page of the exporter, which has the steps for this case.{{ end }}
+            runbook_url: >-
+              EXPORTER/runbooks/{{ $labels.check }}
+            status_url: >-
+              EXPORTER/clusters/
+              {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}"#;
+
+const HEADLINE: &str = "FIND_TEXT{{ first . | label `headline` }}{{ end }}";
+
+const FIND_TEXT: &str = "{{ with query (printf `rediscluster_alert_text{MATCHERS}`
+              VALUES) }}";
+
+const MATCHERS: &str = "redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q";
+
+/// In vmalert a missing label is nil without the `or`, and the broken query would drop the alert.
+const VALUES: &str =
+    "$labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)";
+
+/// The address of an exporter that reports the problem, or else of one that reaches or has monitored the cluster lately.
+const EXPORTER_URL: &str = "\
+{{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
+              or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
+              {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}";
+
+/// The dashboard of an alert, below the address of Grafana.
+pub(super) const DASHBOARD_PATH: &str = "/d/rediscluster-{{ with $labels.redis_cluster }}cluster?var-redis_cluster=\
+    {{ urlquery . | reReplaceAll `[+]` `%20` }}{{ else }}fleet{{ end }}";
+
+/// The headline of an alert with the label `together`.
+const TOGETHER: &str = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
+
+/// Gives each alert in a file of rules the annotation `dashboard_url`. The address of Grafana has no quotes and no braces.
+pub fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
+    let mut text = String::new();
+    for line in rules.split_inclusive('\n') {
+        if let Some((indentation, _)) = line.split_once("runbook_url: ") {
+            text += &format!("{indentation}dashboard_url: '{grafana_url}{DASHBOARD_PATH}'\n");
+        }
+        text += line;
+    }
+    text
+}
+
+pub(super) fn format_shared_annotations() -> String {
+    fill_in(HEADLINE, "", "")
+}
+
+/// Formats the annotations of the alert that can have the label `together`. They repeat the shared ones, because strict parsers of
+/// YAML refuse a key that replaces a merged one.
+pub(super) fn format_unreachable_annotations(summary: &str) -> String {
+    const LINE: &str = "\n              ";
+    let if_together = |text: &str| [LINE, "{{- if $labels.together }}", text, "{{ end }}"].concat();
+    let headline =
+        ["{{ if $labels.together }}", TOGETHER, "{{ else -}}", LINE, HEADLINE, "{{ end }}"].concat();
+    let sentence = if_together(&format!(" {TOGETHER}"));
+    let others = fill_in(&headline, &if_together("{{ first . | label `headline` }} "), &sentence);
+    format!("\n            summary: >-{LINE}{summary}{sentence}{others}").replace("\n  ", "\n")
+}
+
+fn fill_in(headline: &str, before_finding: &str, before_text: &str) -> String {
+    SHARED
+        .replace("HEADLINE", headline)
+        .replace("BEFORE_FINDING", before_finding)
+        .replace("BEFORE_TEXT", before_text)
+        .replace("FIND_TEXT", FIND_TEXT)
+        .replace("MATCHERS", MATCHERS)
+        .replace("VALUES", VALUES)
+        .replace("EXPORTER", EXPORTER_URL)
+}

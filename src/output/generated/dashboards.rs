@@ -1,0 +1,106 @@
+//! Generates `dashboards/*.json`. The modules `fleet`, `cluster` and `node` list the panels, and the others turn them into Grafana's JSON.
+//!
+//! A query only combines and prints. If a panel needs a judgement, export it in `metrics/overview.rs`.
+
+mod cluster;
+mod cluster_details;
+mod fleet;
+mod header;
+mod node;
+mod node_details;
+mod panel;
+mod panel_json;
+mod queries;
+mod shared_panels;
+mod style;
+
+use itertools::Itertools;
+use serde_json::{Value, json};
+
+use panel::{Panel, Section};
+use queries::Scope;
+
+/// The width of Grafana's grid.
+const GRID_WIDTH: usize = 24;
+
+/// The longest value that is written on one line. One line for each value would be too much for a ConfigMap.
+const MAX_LINE_LENGTH: usize = 200;
+
+/// The name of each dashboard, and the content of its file.
+pub fn generate_dashboards() -> [(&'static str, String); 3] {
+    let all = [
+        (Scope::Fleet, fleet::list_sections()),
+        (Scope::Cluster, cluster::list_sections()),
+        (Scope::Node, node::list_sections()),
+    ];
+    all.map(|(scope, sections)| {
+        let mut dashboard = header::build_header(scope);
+        dashboard["panels"] = place_sections(&sections, scope).into();
+        (scope.name(), format_json(&dashboard, "\n") + "\n")
+    })
+}
+
+fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
+    let (mut placed, mut id, mut y) = (Vec::new(), 1, 0);
+    for Section { title, is_closed, panels } in sections {
+        let mut row = json!({ "id": id, "type": "row", "title": title, "collapsed": is_closed, "panels": [],
+            "gridPos": { "x": 0, "y": y, "w": GRID_WIDTH, "h": 1 } });
+        y += usize::from(!title.is_empty());
+        let (content, end) = place_panels(panels, scope, id + 1, y);
+        id += 1 + panels.len();
+        if *is_closed {
+            row["panels"] = content.into();
+            placed.push(row);
+        } else {
+            placed.extend((!title.is_empty()).then_some(row));
+            placed.extend(content);
+            y = end;
+        }
+    }
+    placed
+}
+
+/// Places panels from left to right, and widens those of a line that is not full. Also returns where they end.
+fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -> (Vec<Value>, usize) {
+    let mut placed = Vec::new();
+    for of_one_size in panels.chunk_by(|left, right| (left.width, left.height) == (right.width, right.height))
+    {
+        for line in of_one_size.chunks(GRID_WIDTH / of_one_size[0].width) {
+            let mut x = 0;
+            for (panel, width) in line.iter().zip(share_width(line)) {
+                let mut json = panel_json::build_panel(panel, scope);
+                json["id"] = (first_id + placed.len()).into();
+                json["gridPos"] = json!({ "x": x, "y": y, "w": width, "h": panel.height });
+                placed.push(json);
+                x += width;
+            }
+            y += line[0].height;
+        }
+    }
+    (placed, y)
+}
+
+/// Divides the grid among the panels of a line. The longest titles get the cells that remain.
+fn share_width(line: &[Panel]) -> Vec<usize> {
+    let mut widths = vec![GRID_WIDTH / line.len(); line.len()];
+    let by_title = (0..line.len()).sorted_by_key(|index| line[*index].title.len());
+    by_title.rev().take(GRID_WIDTH % line.len()).for_each(|index| widths[index] += 1);
+    widths
+}
+
+/// Formats JSON with short values on one line, and with titles first. `new_line` has the indentation.
+fn format_json(value: &Value, new_line: &str) -> String {
+    let (line, inner) = (value.to_string(), format!("{new_line} "));
+    let (open, close, mut items) = match value {
+        _ if line.len() <= MAX_LINE_LENGTH => return line,
+        Value::Array(items) => ('[', ']', Vec::from_iter(items.iter().map(|item| format_json(item, &inner)))),
+        Value::Object(keys) => (
+            '{',
+            '}',
+            keys.iter().map(|(key, it)| format!("{}: {}", json!(key), format_json(it, &inner))).collect(),
+        ),
+        _ => return line,
+    };
+    items.sort_by_key(|item| !item.starts_with("\"title\":"));
+    format!("{open}{inner}{}{new_line}{close}", items.join(&format!(",{inner}")))
+}

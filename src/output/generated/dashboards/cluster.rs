@@ -1,0 +1,339 @@
+//! The dashboard of one cluster: its sections, and the panels that are always open.
+
+use super::cluster_details as details;
+use super::panel::*;
+use super::queries::*;
+use super::shared_panels::*;
+use super::style::*;
+
+const SCOPE: Scope = Scope::Cluster;
+
+pub(super) fn list_sections() -> Vec<Section> {
+    vec![
+        Section::open("", list_first_screen()),
+        Section::open("", list_state()),
+        Section::open("", list_load()),
+        Section::closed("Slots", details::list_slots()),
+        Section::closed("Topology", details::list_topology()),
+        Section::closed("Replication", details::list_replication()),
+        Section::closed("Memory", details::list_memory()),
+        Section::closed("Bus", details::list_bus()),
+        Section::closed("Migrations", details::list_migrations()),
+        Section::closed("Exporter", details::list_exporter()),
+    ]
+}
+
+fn list_first_screen() -> Vec<Panel> {
+    vec![
+        tile("Verdict", VERDICT)
+            .about(
+                "Highest priority that fires: P1 act now, P2 within the hour, P3 next business day. \
+                 *Unknown*: no exporter gets enough replies to judge the cluster. Of several exporters, \
+                 those count that reach the most nodes.",
+            )
+            .query(max(ALL, SCOPE.keep_best("@verdict"))),
+        tile("Commands failing", FAILING)
+            .about(
+                "Share of the requests of applications that fail now. It is unknown where requests may \
+                 fail before they reach a server. For slots without service it is estimated from the \
+                 rates before the fault, or is their share of all slots. A split brain adds the share of \
+                 the slots that have two primaries.",
+            )
+            .series("Requests", max(ALL, SCOPE.keep_best(FAILING_REQUESTS)))
+            .series("Split-brain slots", r#"max(@impact_slots_ratio{effect="two_primaries"}) > 0"#)
+            .series("Slots", format!("min({FAILING_SLOTS}) > 0 unless on () {FAILING_REQUESTS}"))
+            .runbooks(&["slots_uncovered", "commands_refused"]),
+        tile("Nodes down", COUNT.warn_from(1.0, "orange"))
+            .about(
+                "Known nodes that did not reply in the last poll. It is unknown if no exporter sees the \
+                 cluster.",
+            )
+            .query("min(@nodes_down)")
+            .runbooks(&["node_failed", "node_unreachable"]),
+        tile("Uncovered slots", COUNT.warn_from(1.0, "red"))
+            .about(
+                "Slots without a live owner, of 16384. Commands on their keys fail. Nodes can report the \
+                 cluster as ok nevertheless.",
+            )
+            .query("16384 - max(@slots_covered)")
+            .runbooks(&["slots_uncovered"]),
+        tile("Worst lag", SECONDS.limits(&["replication_lag_seconds"]))
+            .about(
+                "Highest lag of a replica, as the age of its data and in bytes. The lag of a replica that \
+                 does not reply is an estimate. A replica has no known lag during a full sync.",
+            )
+            .query(max(ALL, min(NODE, "@node_replication_lag_seconds")))
+            .series_as(Look::Styled(LAG), "", max(ALL, min(NODE, "@node_replication_lag_bytes")))
+            .runbooks(&["replication_lag"]),
+        tile("Worst fragmentation", FRAGMENTATION_RATIO)
+            .about(
+                "Highest ratio of resident to allocated memory. *Low*: every node wastes so little that \
+                 its ratio means nothing.",
+            )
+            .query(max(ALL, FRAGMENTATION))
+            .runbooks(&["fragmentation_high", "fragmentation_elevated"]),
+        build_problem_table(),
+        graph("Uncovered slots by reason", COUNT)
+            .about(
+                "*unassigned*: no owner. *owner_gone*: the address of the owner is lost, or another node \
+                 replies there. *owner_failed*: a majority flags the owner as failed. \
+                 *owner_unreachable*: nobody reaches it. *owner_unresponsive*: it accepts connections and \
+                 does not reply. *owner_loading*: it loads its data.",
+            )
+            .series("{{reason}}", agreed_peak("reason", "@slots_uncovered"))
+            .runbooks(&["slots_uncovered"])
+            .width(6),
+        graph("Replication lag in bytes", BYTES)
+            .about(
+                "Difference between the offsets of a replica and its primary at the same moment. The lag \
+                 of a replica that does not reply is an estimate.",
+            )
+            .nodes(agreed_peak(NODE, "@node_replication_lag_bytes"))
+            .limit("replication_lag_bytes")
+            .runbooks(&["replication_lag", "replication_lag_critical"])
+            .width(6),
+        finish_fragmentation(
+            graph("Fragmentation in bytes", BYTES).nodes(peak(NODE, "@node_memory_fragmentation_bytes")),
+        ),
+        finish_gossip(
+            graph("Gossip messages by node", MESSAGE_RATE)
+                .nodes(sum(NODE, burst_rate("redis_node, type", GOSSIP))),
+        ),
+    ]
+}
+
+fn build_problem_table() -> Panel {
+    let open = min("check, severity, position, redis_node, headline, first_step", SCOPE.keep_best(PROBLEMS));
+    let seen = format!("last_over_time(({PROBLEMS} and on (instance) topk(1, @view_rank))[$__range:30s])");
+    let earlier = format!(
+        r#"label_replace({}, "severity", "was $1", "severity", "(.*)")"#,
+        max("check, severity, redis_node, headline", seen)
+    );
+    start_problem_table("What is wrong, and what to do first", 8)
+        .about(
+            "One row for each check that fires (P1, P2, P3), causes first. Then one for each check \
+             that fired earlier in the time range. The status page has all nodes and all steps.",
+        )
+        .label("Problem", 0, PROSE, "headline")
+        .label("First step", 0, PROSE, "first_step")
+        .label("Node", 160, NODE_LINK, "redis_node")
+        .column(
+            "Since",
+            115,
+            TIME,
+            format!("1000 * (bottomk by (check) (1, {open})\nor on (check) topk by (check) (1, {earlier}))"),
+        )
+        .label("Runbook", 190, RUNBOOK_LINK, "check")
+}
+
+fn build_node_table() -> Panel {
+    let pick =
+        |labels, series: &str| format!("topk by (redis_node) (1, max by (redis_node, {labels}) ({series}))");
+    let last_info =
+        "@node_info or on (redis_node) last_over_time(@node_info[$__range]) and on (redis_node) @node_up";
+    let findings = ["P1", "P2", "P3"].map(|it| format!(r#"@finding{{severity="{it}", redis_node!=""}}"#));
+    let most_urgent = format!("({})", findings.join(" or on (instance, redis_node) "));
+    table("Nodes", 12)
+        .about(
+            "All known nodes, those with a problem first. *Shard of*: the primary of its shard. \
+             *Finding*: its most urgent check that fires. *State*: of the cluster, according to this \
+             node. *Memory*: used share of its limit. Zone and version are the last known ones.",
+        )
+        .query(pick("role, primary", &SCOPE.keep_best("@node_name_info")))
+        .query(pick("availability_zone, version", last_info))
+        .query(pick("error", "@node_ask_error unless on (redis_node) @node_up == 1"))
+        .query(pick("check", &SCOPE.keep_best(&most_urgent)))
+        .label("Node", 0, NODE_LINK, "redis_node")
+        .label("Role", 85, TEXT, "role")
+        .label("Zone", 105, TEXT, "availability_zone")
+        .label("Shard of", 145, TEXT, "primary")
+        .column("Reachable", 105, YES_OR_NO, max(NODE, "@node_up and on (instance) @view_rank > 0"))
+        .label("Error", 80, TEXT, "error")
+        .label("Finding", 175, TEXT, "check")
+        .column("State", 60, CLUSTER_STATE, max(NODE, "@node_cluster_state_ok"))
+        .column("Flagged by", 95, COUNT.warn_from(1.0, "orange"), max(NODE, "@node_suspected_by"))
+        .column("Slots", 60, COUNT, max(NODE, "@node_slots_owned"))
+        .column("Memory", 75, PERCENT.decimals(0), max(NODE, MEMORY_USAGE))
+        .column("Lag", 80, LAG, min(NODE, "@node_replication_lag_bytes"))
+        .column("Response", 85, RESPONSE_TIME, max(NODE, "@node_response_seconds"))
+        .column("Clients", 70, COUNT, max(NODE, "@node_clients_connected"))
+        .column("Uptime", 95, UPTIME, min(NODE, "@node_uptime_seconds"))
+        .label("Version", 90, TEXT, "version")
+        .sort_by(&["Reachable", "-Finding", "Shard of", "Role"])
+        .runbooks(&["node_failed", "node_unreachable", "node_suspected", "slots_uncovered"])
+}
+
+const AVAILABILITY: Style =
+    COUNT.states(&[("0", "down", "orange"), ("1", "up", "green"), ("2", "unknown", "purple")]);
+
+fn list_state() -> Vec<Panel> {
+    vec![
+        build_node_table(),
+        timeline("Firing checks", VERDICT)
+            .about(
+                "The verdict, and all checks that fired in the time range: P1, P2, P3. The earliest check \
+                 is often the cause.",
+            )
+            .series("verdict", SCOPE.best_peak(ALL, "@verdict") + " or vector(3)")
+            .series("{{severity}} {{check}}", SCOPE.best_peak("severity, check", "@finding") + " * 6"),
+        timeline("Node availability", AVAILABILITY)
+            .about(
+                "The state of the worst node, and each node that did not reply at some time in the time \
+                 range.",
+            )
+            .series("worst node", format!("({} == bool 0) or vector(2)", agreed_peak(ALL, "@nodes_down")))
+            .nodes(agreed_dip(NODE, "@node_up") + " == 0")
+            .runbooks(&["node_unreachable", "node_failed", "node_suspected"]),
+        tile("Slot conflicts", COUNT.warn_from(1.0, "red"))
+            .about(
+                "Slots that two or more primaries claim: a split brain. Both may accept writes, and those \
+                 of one side will be lost.",
+            )
+            .query("max(@slots_contested)")
+            .runbooks(&["split_brain"])
+            .width(3),
+        tile("Spare votes", COUNT.warn_below(0.0, "red"))
+            .about(
+                "Voting primaries that reach each other, minus the votes that a failover needs. Below 0, \
+                 no failover can happen. At 0, one more failure is enough for that.",
+            )
+            .query("max(@voting_primaries_reachable - @quorum_size)")
+            .runbooks(&["quorum_lost"])
+            .width(3),
+        tile("Partitions", COUNT.warn_from(2.0, "orange"))
+            .about("Groups of nodes that reach each other. 1: no partition.")
+            .query("max(@partitions)")
+            .runbooks(&["partitioned", "view_incomplete"])
+            .width(3),
+        tile("Slot maps", COUNT.warn_from(2.0, "orange"))
+            .about("Different slot maps among the nodes that reply. 1: all agree.")
+            .query("max(@slot_maps)")
+            .runbooks(&["slot_maps_disagree", "view_incomplete"])
+            .width(3),
+        tile("Last poll", POLL_AGE)
+            .about("Age of the last poll, and of everything on this page. Above 120 s it counts as a P2.")
+            .query("time() - max(@poll_timestamp_seconds)")
+            .width(3),
+        tile("Requests per second", RATE)
+            .about("Requests of applications to all nodes, without monitoring, logins and replication.")
+            .query(sum(ALL, rate(NODE, "@node_requests_total")))
+            .width(3),
+        tile("Memory, fullest node", PERCENT.decimals(0))
+            .about(
+                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
+                 keys is normally full.",
+            )
+            .query(max(ALL, MEMORY_USAGE))
+            .runbooks(&["memory_exhaustion"])
+            .width(3),
+    ]
+}
+
+const HITS: &str = "@node_keyspace_hits_total";
+const MISSES: &str = "@node_keyspace_misses_total";
+
+/// The rate of a counter on all nodes, by command.
+fn sum_by_command(counter: &str) -> String {
+    sum("command", rate("redis_node, command", counter))
+}
+
+fn list_load() -> Vec<Panel> {
+    vec![
+        graph("Requests by node", RATE)
+            .about("Requests of applications per second. Commands inside scripts are included.")
+            .nodes(burst_rate(NODE, "@node_requests_total")),
+        graph("Failed requests", RATE)
+            .about(
+                "Requests of applications that got an error, per second and node. Redirects and other \
+                 errors of normal operation are left out.",
+            )
+            .nodes(burst_rate(NODE, "@node_requests_failed_total"))
+            .runbooks(&["commands_refused"]),
+        graph("Errors by code", RATE)
+            .about(
+                "Failed requests and refused logins of applications per second. The errors of the \
+                 exporter, redirects and other errors of normal operation are left out.",
+            )
+            .series("{{error}}", sum("error", burst_rate("redis_node, error", "@node_request_errors_total")))
+            .runbooks(&["requests_failing"])
+            .if_empty("No errors known"),
+        start_response_time().nodes(peak(NODE, "@node_response_seconds")).series_as(
+            Look::Dots,
+            "{{redis_node}} stall",
+            stall_length(NODE),
+        ),
+        graph("Busy share by node", PERCENT)
+            .about("Share of the time in which the main thread works. At 100 %, requests wait in line.")
+            .nodes(peak(NODE, "@node_busy_ratio"))
+            .limit("busy_ratio")
+            .runbooks(&["node_saturated"]),
+        graph("CPU by node", PERCENT)
+            .about("CPU time of the server process: 100 % is one core.")
+            .nodes(max(NODE, CPU)),
+        graph("Hit rate by node", PERCENT)
+            .about("Share of the lookups that found their key.")
+            .nodes(format!("1 / (1 + {} / {}) >= 0", rate(NODE, MISSES), rate(NODE, HITS)))
+            .if_empty("No lookups known")
+            .lowest_first(),
+        graph("Time by command", PERCENT)
+            .about(
+                "Time that all nodes spend on each command: 100 % is one main thread. A script includes \
+                 the commands that it calls. Each node reports its most expensive commands, without those \
+                 of the exporter.",
+            )
+            .series("{{command}}", sum("command", peak("redis_node, command", "@node_command_time_ratio")))
+            .runbooks(&["node_saturated"]),
+        graph("Time by activity", PERCENT)
+            .about(
+                "What the main threads of all nodes spend their time on: 100 % is one main thread. \
+                 Commands, expiry and fork are measured, and the other shares are estimates.",
+            )
+            .series(
+                "{{activity}}",
+                sum("activity", peak("redis_node, activity", "@node_activity_time_ratio")),
+            )
+            .runbooks(&["node_saturated"]),
+        graph("Used memory", BYTES)
+            .about("Memory that the servers have allocated.")
+            .nodes(peak(NODE, "@node_memory_used_bytes")),
+        graph("Keys by primary", COUNT)
+            .about(
+                "Keys in all databases of each primary with slots. Each point is the lowest value since \
+                 the previous point.",
+            )
+            .nodes(sum(NODE, dip("redis_node, db", "@node_keys")) + OF_PRIMARIES),
+        graph("Connections by node", COUNT)
+            .about("Connections of clients. Those of replicas and of the cluster bus do not count.")
+            .nodes(peak(NODE, "@node_clients_connected")),
+        graph("Network traffic", BYTE_RATE)
+            .about(
+                "Bytes per second on the client ports of all nodes, including replication. The cluster \
+                 bus does not count.",
+            )
+            .series("received", sum(ALL, rate(NODE, "@node_net_received_bytes_total")))
+            .series("sent", sum(ALL, rate(NODE, "@node_net_sent_bytes_total"))),
+        graph("Calls by command", RATE)
+            .about(
+                "Calls per second on all nodes, including those of monitoring and replication. The \
+                 exporter needs the setting `command_stats`.",
+            )
+            .series("{{command}}", sum_by_command("@node_command_calls_total"))
+            .if_empty("unknown: needs command_stats"),
+        graph("Latency by command", SECONDS)
+            .about(
+                "Average execution time of a call on all nodes. With `latency_stats`, also the highest \
+                 99th percentile of a node since its statistics were reset. The exporter needs the \
+                 setting `command_stats`.",
+            )
+            .series(
+                "{{command}}",
+                format!(
+                    "{} / ({} > 0)",
+                    sum_by_command("@node_command_duration_seconds_total"),
+                    sum_by_command("@node_command_calls_total")
+                ),
+            )
+            .series("{{command}} p99", peak("command", r#"@node_command_latency_seconds{percentile="99"}"#))
+            .if_empty("unknown: needs command_stats"),
+    ]
+}

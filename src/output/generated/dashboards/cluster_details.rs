@@ -1,0 +1,323 @@
+//! The closed sections of the dashboard of one cluster.
+
+use super::panel::*;
+use super::queries::*;
+use super::style::*;
+
+/// The observed slots per second. Each window looks ahead, so that the newest minutes are in as many windows as the others.
+const OBSERVED: &str = "rate(@slots_observed_seconds_total[5m] offset -5m)";
+
+/// The unserved share of 30 days. It adds up short windows, because `increase` over 30 days is wrong for exporters that replace each
+/// other. It prefers an exporter that has observed the whole window, because another one can count the same outage afterwards.
+fn measure_unserved_share() -> String {
+    let unserved = "sum by (job, instance) (rate(@slots_unserved_seconds_total[5m] offset -5m))";
+    let once =
+        format!("max({unserved} and on (instance) abs({OBSERVED} / 16384 - 1) < 0.05 or on () {unserved})");
+    format!("sum_over_time({once}[30d:1m])\n/ (sum_over_time(max({OBSERVED})[30d:1m]) > 0)")
+}
+
+pub(super) fn list_slots() -> Vec<Panel> {
+    vec![
+        tile("Service, 30 days", PERCENT.decimals(3))
+            .about(
+                "Share of the observed slot-seconds that were served, and how much of the 30 days an \
+                 exporter has observed. Nothing is known about the other time. Exporters that replace \
+                 each other add up, and a pair counts once.",
+            )
+            .series("served", format!("clamp_min(1 - {}, 0)", measure_unserved_share()))
+            .series_as(
+                Look::Styled(SECONDS.decimals(0)),
+                "time observed",
+                format!("sum_over_time(max({OBSERVED})[30d:1m]) * 60 / 16384"),
+            )
+            .runbooks(&["slots_interrupted"]),
+        tile(
+            "Error budget left",
+            PERCENT.decimals(0).warn_below(0.0, "orange").states(&[("0", "used up", "orange")]),
+        )
+        .about(
+            "What the objective at the top of this dashboard still allows in the observed time of \
+             these 30 days. It is used up if the service is below the objective.",
+        )
+        .query(format!("clamp_min(1 - {} / (1 - $objective / 100), 0)", measure_unserved_share()))
+        .runbooks(&["slots_interrupted"]),
+        tile("Failures survived", COUNT.warn_below(1.0, "orange"))
+            .about("Failures of nodes, one after the other, that the weakest shard survives now.")
+            .query(min(ALL, max("redis_shard", "@shard_failures_survived")))
+            .runbooks(&["failover_not_ready"]),
+        graph("Unserved slots by reason", COUNT)
+            .about(
+                "Average number of slots without service, also between two scrapes. An outage that is \
+                 proven only afterwards is drawn at that later time.",
+            )
+            .series(
+                "{{reason}}",
+                format!(
+                    "clamp_max({}, 16384){IF_SEEN}",
+                    burst_rate("reason", "@slots_unserved_seconds_total")
+                ),
+            )
+            .runbooks(&["slots_flapping"]),
+        graph("Slots by primary", COUNT)
+            .about("Slots that each node owns according to itself. In a split brain, both owners have them.")
+            .nodes(peak(NODE, "@node_slots_owned") + " > 0")
+            .runbooks(&["slots_imbalanced"]),
+    ]
+}
+
+pub(super) fn list_topology() -> Vec<Panel> {
+    vec![
+        graph("Nodes by role", COUNT)
+            .about("Known nodes, primaries and replicas.")
+            .series("known", peak(ALL, "@nodes_known"))
+            .series("primaries", peak(ALL, "@primaries"))
+            .series("replicas", dip(ALL, "@replicas"))
+            .runbooks(&["nodes_unexpected"]),
+        graph("Slot maps and partitions", COUNT)
+            .about(
+                "Distinct slot maps, and groups of nodes that reach each other. Both are 1 in a healthy \
+                 cluster.",
+            )
+            .series("slot maps", peak(ALL, "@slot_maps"))
+            .series("partitions", peak(ALL, "@partitions"))
+            .runbooks(&["slot_maps_disagree", "partitioned"]),
+        graph("Nodes flagged by peers", COUNT)
+            .about(
+                "Number of peers that flag a node as failing (`fail?` or `fail`). If it replies to the \
+                 exporter nevertheless, its cluster bus port is blocked or there is a network partition.",
+            )
+            .nodes(peak(NODE, "@node_suspected_by"))
+            .runbooks(&["node_suspected"]),
+        graph("Failovers and topology changes", COUNT)
+            .about("Bars are failovers, and dots are changes of the topology.")
+            .series_as(Look::Bars, "failovers", count_events(ALL, "@failovers_total") + IF_SEEN)
+            .series_as(Look::Dots, "{{kind}}", count_events("kind", "@topology_changes_total") + " > 0")
+            .runbooks(&["failover_happened"]),
+        graph("Voting primaries", COUNT)
+            .about(
+                "All voting primaries, and those that reach each other. No failover can happen while \
+                 these are below the red line.",
+            )
+            .series("voting primaries", peak(ALL, "@voting_primaries"))
+            .series("reachable", "max(min_over_time(@voting_primaries_reachable[$__rate_interval]))")
+            .series_as(Look::Line("red"), "quorum", "max(@quorum_size)")
+            .runbooks(&["quorum_lost", "too_few_primaries"]),
+        graph("Configuration epochs", COUNT)
+            .about(
+                "Configuration epoch of each primary with slots, and the current epoch of the cluster. \
+                 Two primaries with the same epoch are a problem.",
+            )
+            .nodes(peak(NODE, "@node_config_epoch") + OF_PRIMARIES)
+            .series("current", peak(ALL, "@current_epoch"))
+            .runbooks(&["epoch_collision"]),
+    ]
+}
+
+const LINK_STATE: Style = COUNT.states(&[
+    ("0", "down", "orange"),
+    ("1", "full sync", "blue"),
+    ("2", "up", "green"),
+    ("3", "unknown", "purple"),
+]);
+
+fn find_link_states() -> String {
+    format!(
+        "2 * ({} == 1) or {}",
+        dip(NODE, "@node_replication_link_up"),
+        peak(NODE, "@node_replication_sync_in_progress")
+    )
+}
+
+pub(super) fn list_replication() -> Vec<Panel> {
+    vec![
+        graph("Replication lag in seconds", SECONDS)
+            .about(
+                "How old the data of each replica is: the writes of this time would be lost in a \
+                 failover.",
+            )
+            .nodes(agreed_peak(NODE, "@node_replication_lag_seconds"))
+            .limit("replication_lag_seconds"),
+        graph("Lag: not received, or not applied", BYTES)
+            .about(
+                "*Not received*: the link is slow, or the replica is too busy to read. *Not applied*: the \
+                 writes wait in the memory of the replica, because it is paused, or one large write is \
+                 still arriving.",
+            )
+            .series("{{redis_node}} not received", peak(NODE, "@node_replication_lag_unreceived_bytes"))
+            .series("{{redis_node}} not applied", peak(NODE, "@node_replication_lag_unapplied_bytes"))
+            .runbooks(&["replication_lag"]),
+        timeline("Replication links", LINK_STATE)
+            .about(
+                "The worst connection of a replica to its primary, and each connection that was not up in \
+                 the time range.",
+            )
+            .series("worst link", min(ALL, find_link_states()) + " or vector(3)")
+            .nodes(format!("({}) < 2", find_link_states()))
+            .runbooks(&["replica_link_down"]),
+        graph("Replication traffic", BYTE_RATE)
+            .about("Bytes per second that each primary sends to its replicas, full syncs included.")
+            .nodes(rate(NODE, "@node_replication_sent_bytes_total") + OF_PRIMARIES),
+        graph("Full and partial syncs", COUNT)
+            .about("Full syncs within 15 minutes by primary, and partial syncs of all nodes.")
+            .nodes(max(NODE, "increase(@node_resyncs_full_total[15m])"))
+            .series(
+                "partial {{result}}",
+                sum("result", max("redis_node, result", "increase(@node_resyncs_partial_total[15m])")),
+            )
+            .limit("full_resyncs"),
+    ]
+}
+
+/// Adds the label `host` to series of nodes.
+fn add_host(series: &str) -> String {
+    format!(r#"label_replace({series}, "host", "$1", "redis_node", "(.*):[0-9]+")"#)
+}
+
+pub(super) fn list_memory() -> Vec<Panel> {
+    vec![
+        graph("Memory usage", PERCENT)
+            .about(
+                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
+                 keys is normally full. For a host, it is the resident memory of all its nodes.",
+            )
+            .nodes(max(NODE, PEAK_MEMORY_USAGE))
+            .series(
+                "all of {{host}}",
+                sum("host", add_host(&peak(NODE, "@node_memory_rss_bytes")))
+                    + " / "
+                    + &max("host", add_host("@node_memory_system_bytes")),
+            )
+            .limit("memory_used_ratio")
+            .width(12),
+        graph("Fragmentation ratio", RATIO)
+            .about(
+                "Resident memory divided by allocated memory. A node is drawn only while it wastes much \
+                 memory. Other ratios mean nothing: 3 to 5 is normal for small idle servers.",
+            )
+            .nodes(format!("max_over_time({}{HALF_MINUTES}) > 0", max(NODE, FRAGMENTATION)))
+            .limit("fragmentation_elevated_ratio")
+            .limit("fragmentation_ratio")
+            .width(12),
+        graph("Evicted and expired keys", RATE)
+            .about("Per second, all nodes. Evictions are normal for a cache; otherwise they lose data.")
+            .series("evicted", sum(ALL, burst_rate(NODE, "@node_keys_evicted_total")))
+            .series("expired", sum(ALL, rate(NODE, "@node_keys_expired_total")))
+            .runbooks(&["eviction_pressure"])
+            .width(12),
+        graph("Script memory", BYTES)
+            .about("Memory of script engines and cached scripts.")
+            .nodes(format!("({}) + {}", script_engines(NODE), peak(NODE, "@node_memory_scripts_bytes")))
+            .limit("lua_memory_bytes")
+            .width(12),
+    ]
+}
+
+pub(super) fn list_bus() -> Vec<Panel> {
+    vec![
+        graph("Bus messages by type", MESSAGE_RATE)
+            .about(
+                "Sent per second, all nodes. Many messages of the types fail, update and auth mean that \
+                 the cluster keeps changing. publish comes from applications and goes to every node.",
+            )
+            .series("{{type}}", sum("type", burst_rate("redis_node, type", "@node_bus_messages_sent_total"))),
+        graph("Failed bus links", COUNT)
+            .about(
+                "Links that are down, and links that were closed within 5 minutes because their send \
+                 buffer exceeded `cluster-link-sendbuf-limit`, all nodes.",
+            )
+            .series("down", sum(ALL, peak(NODE, "@node_bus_links_down")))
+            .series("closed", sum(ALL, max(NODE, "increase(@node_bus_links_closed_total[5m])")))
+            .runbooks(&["node_suspected", "bus_links_saturated"]),
+        graph("Bus send buffers", BYTES)
+            .about("Fullest send buffer of each node.")
+            .nodes(peak(NODE, "@node_bus_send_buffer_used_max_bytes"))
+            .runbooks(&["bus_links_saturated"]),
+    ]
+}
+
+pub(super) fn list_migrations() -> Vec<Panel> {
+    vec![
+        graph("Slots in migration", COUNT)
+            .about("By mechanism: `setslot` for MIGRATING and IMPORTING, `atomic` for atomic slot migration.")
+            .series("{{mechanism}}", peak("mechanism", "@slots_open"))
+            .runbooks(&["migration_stalled", "migration_unsafe"])
+            .width(6),
+        graph("Age of the oldest migration", SECONDS)
+            .about("0 without a migration.")
+            .series(
+                "oldest",
+                format!(
+                    "max_over_time((time() - min(@migration_oldest_start_timestamp_seconds)){HALF_MINUTES})"
+                ) + " or 0 * max(@slots_open)",
+            )
+            .limit("migration_slow_seconds")
+            .limit("migration_stalled_seconds")
+            .width(6),
+        graph("Keys left to migrate", COUNT)
+            .about(
+                "Keys in open slots that are still at the source. If the number does not fall, the \
+                 migration is stalled.",
+            )
+            .series("keys", peak(ALL, "@migration_keys_remaining"))
+            .runbooks(&["migration_stalled"])
+            .width(6),
+        graph("Redirects", RATE)
+            .about(
+                "MOVED and ASK replies per second, by node. Many of them without a change of the topology \
+                 come from clients that do not refresh their slot map.",
+            )
+            .nodes(sum(NODE, burst_rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
+            .limit("redirects_per_second")
+            .width(6),
+        graph("Speed of migrations", BYTE_RATE)
+            .about("Bytes that migrations move to other nodes, per second.")
+            .series("moved", burst_rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
+            .runbooks(&["migration_stalled"]),
+        graph("Share done", PERCENT)
+            .about("Share of the data in the open slots that has moved, by source and target.")
+            .series("{{source}} to {{target}}", peak("source, target", "@migration_done_ratio"))
+            .runbooks(&["migration_stalled"])
+            .if_empty("No migration known"),
+        graph("Time left", SECONDS)
+            .about("Until the slots that are open now have moved, at the speed of the last minute.")
+            .series("{{source}} to {{target}}", peak("source, target", "@migration_remaining_seconds"))
+            .runbooks(&["migration_stalled"])
+            .if_empty("No migration known"),
+    ]
+}
+
+const UNKNOWN_CHECKS: &str = "min by (check) (max_over_time(@check_unknown[$__rate_interval]))";
+
+pub(super) fn list_exporter() -> Vec<Panel> {
+    vec![
+        graph("Poll duration", SECONDS)
+            .about("Duration of the last poll of this cluster, by exporter: at most twice `poll.timeout`.")
+            .series("{{instance}}", peak("instance", "@poll_duration_seconds")),
+        graph("Polls per second", RATE)
+            .about(
+                "Finished polls of this cluster, and skipped ones because the previous poll took too \
+                 long. At 0, the data on this page no longer changes.",
+            )
+            .series("{{instance}}", rate("instance", "@exporter_polls_total"))
+            .series("{{instance}} skipped", rate("instance", "@exporter_polls_overrun_total")),
+        graph("Failed queries", RATE)
+            .about("Failed queries of nodes per second, by error.")
+            .series("{{error}}", burst_rate("error", "@exporter_ask_errors_total"))
+            .runbooks(&["node_unreachable", "view_incomplete"]),
+        graph("Checks with unknown result", COUNT)
+            .about("Checks that are neither firing nor clear in any exporter, because replies are missing.")
+            .series("in all", sum(ALL, UNKNOWN_CHECKS))
+            .series("{{check}}", format!("{UNKNOWN_CHECKS} > 0"))
+            .runbooks(&["view_incomplete"]),
+        graph("Exporter CPU", PERCENT)
+            .about("CPU seconds per second, for all clusters of the exporter.")
+            .series(
+                "{{instance}}",
+                rate("instance", r#"process_cpu_seconds_total{job=~"$job"}"#) + " and on (instance) @up",
+            ),
+        graph("Exporter memory", BYTES).about("Resident memory, for all clusters of the exporter.").series(
+            "{{instance}}",
+            peak("instance", r#"process_resident_memory_bytes{job=~"$job"}"#) + " and on (instance) @up",
+        ),
+    ]
+}

@@ -1,0 +1,214 @@
+//! The dashboard of all clusters.
+
+use super::panel::*;
+use super::queries::*;
+use super::shared_panels::*;
+use super::style::*;
+
+const SCOPE: Scope = Scope::Fleet;
+
+/// 1 for each cluster, also for an hour after its last exporter has stopped.
+const KNOWN: &str = "group by (redis_cluster) (last_over_time(@up[1h]))";
+
+/// It selects no cluster, because none can be selected while all exporters are down.
+const EXPORTERS_DOWN: &str = r#"sum(min by (instance) (up{job=~"$job"} and on (job)
+(present_over_time(rediscluster_up{job=~"$job"}[1h]) or present_over_time(rediscluster_up{job=~"$job"}[1w:1h]))) == bool 0)"#;
+
+const LAST_POLL: &str = "time() - max by (redis_cluster) (@poll_timestamp_seconds)";
+
+pub(super) fn list_sections() -> Vec<Section> {
+    vec![
+        Section::open("", list_first_screen()),
+        Section::open("Slots and nodes", list_slots()),
+        Section::open("Memory, replication and load", list_load()),
+    ]
+}
+
+fn find_verdicts() -> String {
+    max(CLUSTER, SCOPE.keep_best("@verdict"))
+}
+
+/// Adds up minutes, because `increase` over the whole range is wrong for exporters that replace each other.
+fn count_failovers() -> String {
+    let in_a_minute = count_events(CLUSTER, "@failovers_total").replace("$__interval", "1m");
+    format!("sum_over_time({in_a_minute}[$__range:1m]) or 0 * max by (redis_cluster) (@failovers_total)")
+}
+
+fn sum_requests() -> String {
+    sum(CLUSTER, rate("redis_cluster, redis_node", "@node_requests_total"))
+}
+
+fn list_first_screen() -> Vec<Panel> {
+    vec![
+        tile("Clusters", COUNT)
+            .about("Clusters that the selected exporters monitor, or have monitored in the last hour.")
+            .query(format!("count({KNOWN})"))
+            .width(3),
+        tile("P1: act now", COUNT.warn_from(1.0, "red"))
+            .about("Clusters with at least one P1.")
+            .query(sum(ALL, find_verdicts() + " >= bool 4"))
+            .width(3),
+        tile("P2: within the hour", COUNT.warn_from(1.0, "orange"))
+            .about("Clusters whose highest priority is P2.")
+            .query(sum(ALL, find_verdicts() + " == bool 2"))
+            .width(3),
+        tile("P3: next business day", COUNT.warn_from(1.0, "yellow"))
+            .about("Clusters whose highest priority is P3.")
+            .query(sum(ALL, find_verdicts() + " == bool 1"))
+            .width(3),
+        tile("Unknown", COUNT.warn_from(1.0, "purple"))
+            .about(
+                "Clusters whose verdict is *unknown* or *P1, state unknown*, or whose exporters have \
+                 stopped in the last hour.",
+            )
+            .query(format!("sum(0 * group by (redis_cluster) (@verdict != 3 != 5) or {KNOWN})"))
+            .runbooks(&["view_incomplete"])
+            .width(3),
+        tile("Exporters down", COUNT.warn_from(1.0, "orange"))
+            .about(
+                "Exporters that Prometheus cannot scrape. While one of a pair still works, the other \
+                 panels are complete. Counts as a P2.",
+            )
+            .query(EXPORTERS_DOWN)
+            .width(3),
+        tile("Oldest poll", POLL_AGE)
+            .about("Age of the last poll of the cluster where it is oldest. Above 120 s it counts as a P2.")
+            .query(max(ALL, LAST_POLL))
+            .width(3),
+        build_cluster_table(),
+        build_problem_table(),
+        timeline("Verdict over time", VERDICT)
+            .about("Highest priority that fired in each cluster: P1, P2, P3, unknown or ok.")
+            .series("{{redis_cluster}}", format!("{} or 3 * {KNOWN}", SCOPE.best_peak(CLUSTER, "@verdict"))),
+    ]
+}
+
+fn build_cluster_table() -> Panel {
+    let gossip =
+        max(CLUSTER, sum("redis_cluster, redis_node", rate("redis_cluster, redis_node, type", GOSSIP)));
+    table("Clusters, worst first", 8)
+        .about(
+            "*Failing*: share of the requests that fail. It is listed first if it is unknown. \
+             *Uncovered*, *Conflicts*: slots. *Lag*, *Fragmentation*, *Gossip*, *Memory*: of the \
+             worst node. *Of limit*: its gossip as a share of the limit. *Failovers*: in the time \
+             range. *Unknown*: checks without a result. *Last poll*: its age, orange above 120 s.",
+        )
+        .column("Verdict", 135, VERDICT, format!("{} or 3 * {KNOWN}", find_verdicts()))
+        .label("Cluster", 0, CLUSTER_LINK, "redis_cluster")
+        .column(
+            "Failing",
+            90,
+            FAILING,
+            format!(
+                "{} or {} > 0 or 2 * {KNOWN}",
+                max(CLUSTER, SCOPE.keep_best(FAILING_REQUESTS)),
+                min(CLUSTER, FAILING_SLOTS)
+            ),
+        )
+        .column(
+            "Uncovered",
+            95,
+            COUNT.warn_from(1.0, "red"),
+            "16384 - max by (redis_cluster) (@slots_covered)",
+        )
+        .column("Lag", 85, LAG, max(CLUSTER, min("redis_cluster, redis_node", "@node_replication_lag_bytes")))
+        .column("Fragmentation", 120, FRAGMENTATION_RATIO, max(CLUSTER, FRAGMENTATION))
+        .column("Gossip", 90, MESSAGE_RATE.decimals(0), &gossip)
+        .column(
+            "Of limit",
+            80,
+            PERCENT.decimals(0).warn_from(1.0, "yellow"),
+            gossip + " / " + &max(CLUSTER, "@bus_messages_limit_per_second"),
+        )
+        .column("Conflicts", 85, COUNT.warn_from(1.0, "red"), max(CLUSTER, "@slots_contested"))
+        .column("Nodes down", 105, COUNT.warn_from(1.0, "orange"), min(CLUSTER, "@nodes_down"))
+        .column("Partitions", 90, COUNT.warn_from(2.0, "orange"), max(CLUSTER, "@partitions"))
+        .column("Memory", 80, PERCENT.decimals(0), max(CLUSTER, MEMORY_USAGE))
+        .column("Requests", 100, RATE.decimals(0), sum_requests())
+        .column("Failovers", 90, COUNT, count_failovers())
+        .column("Unknown", 85, COUNT, sum(CLUSTER, min("redis_cluster, check", "@check_unknown")))
+        .column("Last poll", 85, POLL_AGE, LAST_POLL)
+        .sort_by(&["-Failing", "-Verdict"])
+        .runbooks(&[
+            "slots_uncovered",
+            "split_brain",
+            "replication_lag",
+            "fragmentation_high",
+            "gossip_rate_high",
+        ])
+}
+
+fn build_problem_table() -> Panel {
+    let rows =
+        min("redis_cluster, check, severity, position, redis_node, headline", SCOPE.keep_best(PROBLEMS));
+    let node =
+        "/d/rediscluster-node?var-redis_cluster=${__data.fields.Cluster}&var-redis_node=${__value.raw}";
+    start_problem_table("Findings", 9)
+        .about(
+            "One row for each check that fires in a cluster (P1, P2, P3). The status page has all \
+             findings.",
+        )
+        .label("Cluster", 130, CLUSTER_LINK, "redis_cluster")
+        .label("Problem", 0, PROSE, "headline")
+        .label("Node", 170, TEXT.link(node), "redis_node")
+        .column("Since", 115, TIME, format!("1000 * bottomk by (redis_cluster, check) (1, {rows})"))
+        .label("Runbook", 220, RUNBOOK_LINK, "check")
+}
+
+fn list_slots() -> Vec<Panel> {
+    vec![
+        graph("Uncovered slots", COUNT)
+            .about("Slots without a live owner, by cluster. Commands on their keys fail.")
+            .series("{{redis_cluster}}", format!("16384 - {}", agreed_dip(CLUSTER, "@slots_covered")))
+            .runbooks(&["slots_uncovered"]),
+        graph("Nodes down", COUNT)
+            .about("Known nodes that did not reply in the last poll, by cluster.")
+            .series("{{redis_cluster}}", agreed_peak(CLUSTER, "@nodes_down"))
+            .runbooks(&["node_failed", "node_unreachable"]),
+        graph("Failovers", COUNT)
+            .about("Failovers by cluster, planned or not.")
+            .series_as(Look::Bars, "{{redis_cluster}}", count_events(CLUSTER, "@failovers_total"))
+            .runbooks(&["failover_happened"]),
+    ]
+}
+
+fn list_load() -> Vec<Panel> {
+    vec![
+        graph("Memory usage of the fullest node", PERCENT)
+            .about(
+                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
+                 keys is normally full.",
+            )
+            .series("{{redis_cluster}}", max(CLUSTER, PEAK_MEMORY_USAGE))
+            .limit("memory_used_ratio")
+            .width(6),
+        graph("Highest replication lag", BYTES)
+            .about("Of all replicas, by cluster.")
+            .series(
+                "{{redis_cluster}}",
+                max(
+                    CLUSTER,
+                    min(
+                        "redis_cluster, redis_node",
+                        "max_over_time(@node_replication_lag_bytes[$__rate_interval])",
+                    ),
+                ),
+            )
+            .limit("replication_lag_bytes")
+            .runbooks(&["replication_lag", "replication_lag_critical"])
+            .width(6),
+        graph("Requests per second", RATE)
+            .about(
+                "Requests of applications to all nodes of a cluster, without monitoring, logins and \
+                 replication.",
+            )
+            .series("{{redis_cluster}}", sum_requests())
+            .width(6),
+        graph("Busy share of the busiest node", PERCENT)
+            .about("Share of the time in which the main thread works. At 100 %, requests wait in line.")
+            .series("{{redis_cluster}}", peak(CLUSTER, "@node_busy_ratio"))
+            .limit("busy_ratio")
+            .runbooks(&["node_saturated"])
+            .width(6),
+    ]
+}

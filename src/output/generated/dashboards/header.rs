@@ -1,0 +1,146 @@
+//! What a dashboard has apart from its panels: variables, annotations and links.
+
+use serde_json::{Value, json};
+
+use super::panel_json::refer_to_data_source;
+use super::queries::{Scope, max};
+
+/// The dashboards find each other by this tag.
+const TAG: &str = "redis-cluster-exporter";
+
+pub(super) fn build_header(scope: Scope) -> Value {
+    let (title, description) = match scope {
+        Scope::Fleet => ("Fleet", "All Redis and Valkey Clusters of the exporters, worst first."),
+        Scope::Cluster => {
+            ("Cluster", "One Redis or Valkey Cluster: current problems, since when, and their causes.")
+        }
+        Scope::Node => ("Node", "One node of a Redis or Valkey Cluster."),
+    };
+    json!({
+        "id": null,
+        "uid": format!("rediscluster-{}", scope.name()),
+        "title": format!("Redis clusters: {title}"),
+        "description": description,
+        "annotations": { "list": list_annotations(scope) },
+        "editable": false,
+        "graphTooltip": 1,
+        "links": list_links(scope),
+        "refresh": "30s",
+        "schemaVersion": 39,
+        "tags": [TAG],
+        "templating": { "list": list_variables(scope) },
+        "time": { "from": "now-1h", "to": "now" },
+        "timezone": "browser",
+    })
+}
+
+fn list_annotations(scope: Scope) -> [Value; 3] {
+    let alerts =
+        format!(r#"max_over_time(ALERTS{{alertstate="firing", {}}}[$__interval])"#, scope.match_cluster());
+    // The difference needs one sample in a step, and `increase` survives a restart of the exporter.
+    let events =
+        |counter| format!("{counter} > {counter} offset $__interval or increase({counter}[$__interval]) > 0");
+    let all = [
+        ("Alerts", "red", "{{alertname}}", "severity", max("alertname, redis_cluster, severity", alerts)),
+        ("Failovers", "purple", "Failover", "", max("redis_cluster", events("@failovers_total"))),
+        (
+            "Topology changes",
+            "blue",
+            "{{kind}}",
+            "kind",
+            max("redis_cluster, kind", events("@topology_changes_total")),
+        ),
+    ];
+    all.map(|(name, color, title, tags, query)| {
+        json!({ "name": name, "expr": scope.expand(&query), "datasource": refer_to_data_source(), "enable": true, "hide": false,
+            "iconColor": color, "step": "1m", "tagKeys": tags, "textFormat": "{{redis_cluster}}", "titleFormat": title })
+    })
+}
+
+fn list_links(scope: Scope) -> Value {
+    let page = if scope == Scope::Fleet { "${exporter}/" } else { "${exporter}/clusters/${redis_cluster}" };
+    let status = json!({ "type": "link", "title": "Status page", "icon": "doc", "includeVars": false, "targetBlank": true, "url": page,
+        "tooltip": "The exporter's own page: evidence, slot map, who sees whom, commands to run" });
+    if scope != Scope::Fleet {
+        return json!([{ "type": "dashboards", "title": "Redis clusters", "includeVars": true, "keepTime": true, "tags": [TAG] }, status]);
+    }
+    // With all variables, Grafana would pass "All" on to a variable that takes one cluster.
+    let [cluster, node] = ["Cluster", "Node"].map(|title| {
+        let url = format!("/d/rediscluster-{}?${{datasource:queryparam}}&${{job:queryparam}}", title.to_lowercase());
+        json!({ "type": "link", "title": title, "icon": "dashboard", "includeVars": false, "keepTime": true, "url": url })
+    });
+    json!([cluster, node, status])
+}
+
+fn list_variables(scope: Scope) -> Vec<Value> {
+    let mut variables = vec![
+        json!({ "name": "datasource", "type": "datasource", "label": "Data source", "current": {}, "query": "prometheus", "refresh": 1 }),
+        allow_several(build_variable("job", "Job", "label_values(rediscluster_up, job)"), Some(".+")),
+    ];
+    let mut matchers = r#"job=~"$job""#.to_owned();
+    let list_values = |name, label, matchers: &str| {
+        build_variable(name, label, &format!("label_values(rediscluster_up{{{matchers}}}, {name})"))
+    };
+    if scope == Scope::Fleet {
+        // Most series have no owner, so these filters narrow the list of clusters.
+        for (name, label) in [("redis_owner", "Owner"), ("redis_environment", "Environment")] {
+            variables.push(allow_several(list_values(name, label, &matchers), Some(".*")));
+            matchers += &format!(r#", {name}=~"${name}""#);
+        }
+    }
+    let cluster = list_values("redis_cluster", "Cluster", &matchers);
+    variables.push(if scope == Scope::Fleet { allow_several(cluster, None) } else { cluster });
+    if scope == Scope::Node {
+        variables.push(build_variable(
+            "redis_node",
+            "Node",
+            &Scope::Cluster.expand("label_values(@node_up, redis_node)"),
+        ));
+    }
+    variables.push(build_exporter_variable(scope));
+    if scope == Scope::Cluster {
+        variables
+            .push(json!({ "name": "objective", "type": "textbox", "label": "Objective, %", "query": "99.9",
+            "current": { "text": "99.9", "value": "99.9" } }));
+    }
+    variables.push(build_step_variable(scope));
+    variables
+}
+
+fn build_variable(name: &str, label: &str, query: &str) -> Value {
+    let kind = if query.starts_with("query_result") { 3 } else { 1 };
+    json!({ "name": name, "type": "query", "label": label, "current": {}, "datasource": refer_to_data_source(), "definition": query,
+        "query": { "refId": "PrometheusVariableQueryEditor-VariableQuery", "qryType": kind, "query": query },
+        "hide": 0, "includeAll": false, "multi": false, "options": [], "refresh": 2, "regex": "", "sort": 1 })
+}
+
+/// Without a value of its own, "All" stands for the listed values.
+fn allow_several(mut variable: Value, all: Option<&str>) -> Value {
+    variable["current"] = json!({ "selected": true, "text": ["All"], "value": ["$__all"] });
+    variable["includeAll"] = true.into();
+    variable["multi"] = true.into();
+    variable["allValue"] = all.into();
+    variable
+}
+
+fn build_exporter_variable(scope: Scope) -> Value {
+    let query = r#"query_result(max by (exporter) (label_replace(label_replace(@up, "exporter", "http://$1", "instance", "(.+)"), "exporter", "$1", "exporter_url", "(.+)")))"#;
+    let mut variable = build_variable("exporter", "Exporter", &scope.expand(query));
+    variable["description"] =
+        "Address of an exporter, for links to its status page and runbooks: the label exporter_url of its \
+        target, or the address that Prometheus scrapes"
+            .into();
+    variable["regex"] = r#"/exporter"?[=:]"([^"]+)"/"#.into();
+    variable
+}
+
+fn build_step_variable(scope: Scope) -> Value {
+    let query = r#"query_result(label_replace(min(max by (redis_cluster) (count_over_time(@nodes_reachable[3m]))) < 10, "step", "30s", "", "") or on () vector(0))"#;
+    let mut variable = build_variable("min_step", "Min step", &scope.expand(query));
+    variable["description"] = "Min step of the graphs, which makes their windows long enough. It is 30s if scrapes are 20s or more \
+        apart. Otherwise it is empty, and the scrape interval of the data source applies".into();
+    variable["regex"] = "/(30s|$)/".into();
+    variable["hide"] = 2.into();
+    variable["skipUrlSync"] = true.into();
+    variable
+}

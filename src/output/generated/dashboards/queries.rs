@@ -1,0 +1,176 @@
+//! The parts that queries are made of. `@name` stands for the metric `rediscluster_name` with the matchers of its dashboard.
+//!
+//! Two exporters of a cluster must look like one, so `max` or `min` comes before any `sum`. The argument `by` has the labels of a result.
+
+use crate::metrics::PREFIX;
+
+/// What a dashboard is about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    Fleet,
+    Cluster,
+    Node,
+}
+
+impl Scope {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Fleet => "fleet",
+            Self::Cluster => "cluster",
+            Self::Node => "node",
+        }
+    }
+
+    /// Grafana escapes regular expressions only in variables that can have several values.
+    pub(super) fn match_cluster(self) -> &'static str {
+        if self == Self::Fleet {
+            r#"redis_cluster=~"$redis_cluster""#
+        } else {
+            r#"redis_cluster="$redis_cluster""#
+        }
+    }
+
+    /// Replaces each `@name`. On the dashboard of a node, `@node_…` selects that node unless its own matchers mention `redis_node`.
+    pub(super) fn expand(self, query: &str) -> String {
+        let mut parts = query.split('@');
+        let mut text = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let (name, rest) = part
+                .split_at(part.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(part.len()));
+            let (own, rest) = rest.strip_prefix('{').and_then(|it| it.split_once('}')).unwrap_or(("", rest));
+            let mut matchers = vec![r#"job=~"$job""#, self.match_cluster()];
+            if self == Self::Node && name.starts_with("node_") && !own.contains("redis_node") {
+                matchers.push(r#"redis_node="$redis_node""#);
+            }
+            matchers.extend((!own.is_empty()).then_some(own));
+            text += &format!("{PREFIX}_{name}{{{}}}{rest}", matchers.join(","));
+        }
+        text
+    }
+
+    /// Keeps the series of the exporters that see their cluster best.
+    pub(super) fn keep_best(self, series: &str) -> String {
+        self.keep_best_by(series, "@view_rank")
+    }
+
+    fn keep_best_by(self, series: &str, rank: &str) -> String {
+        match self {
+            Self::Fleet => format!(
+                "{series} and on (redis_cluster, instance) {rank} == on (redis_cluster) group_left () max by (redis_cluster) ({rank})"
+            ),
+            Self::Cluster | Self::Node => format!("{series} and on (instance) {rank} == scalar(max({rank}))"),
+        }
+    }
+
+    /// The highest value since the previous point, according to the exporters that saw best at that time.
+    pub(super) fn best_peak(self, by: &str, gauge: &str) -> String {
+        let best = self
+            .keep_best_by(&format!("({})", read_half_minute("max", gauge)), "min_over_time(@view_rank[1m])");
+        format!("max_over_time({}{HALF_MINUTES})", aggregate("max", by, &best))
+    }
+}
+
+/// Values of `by`.
+pub(super) const ALL: &str = "";
+pub(super) const NODE: &str = "redis_node";
+pub(super) const CLUSTER: &str = "redis_cluster";
+
+/// Adds the label `name` to series of nodes.
+pub(super) const WITH_NAME: &str = "* on (redis_node) group_left (name) topk by (redis_node) (1, last_over_time(@node_name_info[$__rate_interval]))";
+
+/// Keeps the series of primaries with slots.
+pub(super) const OF_PRIMARIES: &str = " and on (redis_node) @node_slots_owned > 0";
+
+/// Leaves a gap where a counter stands still only because no exporter sees the cluster.
+pub(super) const IF_SEEN: &str = " and on () max_over_time(@view_rank[$__rate_interval]) > 0";
+
+pub(super) const CPU: &str =
+    "rate(@node_cpu_user_seconds_total[3m]) + rate(@node_cpu_system_seconds_total[3m])";
+pub(super) const GOSSIP: &str = r#"@node_bus_messages_sent_total{type!~"publish.*"}"#;
+pub(super) const FAILING_REQUESTS: &str = r#"@impact_commands_ratio{effect="commands_fail"}"#;
+pub(super) const FAILING_SLOTS: &str = r#"@impact_slots_ratio{effect="commands_fail"}"#;
+pub(super) const MEMORY_USAGE: &str = "@node_memory_used_bytes / (@node_memory_limit_bytes > 0)";
+pub(super) const PEAK_MEMORY_USAGE: &str =
+    "max_over_time(@node_memory_used_bytes[$__rate_interval]) / (@node_memory_limit_bytes > 0)";
+
+/// The fragmentation ratio; 0 for a node that wastes so little that its ratio means nothing.
+pub(super) const FRAGMENTATION: &str = "@node_memory_fragmentation_ratio * (@node_memory_fragmentation_bytes > bool @node_memory_fragmentation_limit_bytes)";
+
+/// The range of a subquery. With a shorter step, 30 days would have more points than VictoriaMetrics allows.
+pub(super) const HALF_MINUTES: &str = "[$__rate_interval:30s]";
+
+fn aggregate(operator: &str, by: &str, series: &str) -> String {
+    if by.is_empty() { format!("{operator}({series})") } else { format!("{operator} by ({by}) ({series})") }
+}
+
+pub(super) fn sum(by: &str, series: impl AsRef<str>) -> String {
+    aggregate("sum", by, series.as_ref())
+}
+
+pub(super) fn max(by: &str, series: impl AsRef<str>) -> String {
+    aggregate("max", by, series.as_ref())
+}
+
+pub(super) fn min(by: &str, series: impl AsRef<str>) -> String {
+    aggregate("min", by, series.as_ref())
+}
+
+/// The highest value since the previous point.
+pub(super) fn peak(by: &str, gauge: &str) -> String {
+    max(by, format!("max_over_time({gauge}[$__rate_interval])"))
+}
+
+/// The lowest value since the previous point.
+pub(super) fn dip(by: &str, gauge: &str) -> String {
+    min(by, format!("min_over_time({gauge}[$__rate_interval])"))
+}
+
+/// Like [`peak`], for a gauge that is too high in an exporter that misses nodes. All exporters must show the peak at the same time.
+pub(super) fn agreed_peak(by: &str, gauge: &str) -> String {
+    format!("max_over_time({}{HALF_MINUTES})", min(by, read_half_minute("max", gauge)))
+}
+
+/// Like [`dip`], for a gauge that is too low in an exporter that misses nodes. A blind exporter does not count.
+pub(super) fn agreed_dip(by: &str, gauge: &str) -> String {
+    let seen = format!(
+        "({}) and on (redis_cluster, instance) min_over_time(@view_rank[1m]) > 0",
+        read_half_minute("min", gauge)
+    );
+    format!("min_over_time({}{HALF_MINUTES})", max(by, seen))
+}
+
+/// With one scrape a minute, half a minute can have no sample.
+fn read_half_minute(extreme: &str, gauge: &str) -> String {
+    format!("{extreme}_over_time({gauge}[30s]) or {gauge}")
+}
+
+/// The rate of the last three minutes, which have enough samples at one scrape a minute.
+pub(super) fn rate(by: &str, counter: &str) -> String {
+    max(by, format!("rate({counter}[3m])"))
+}
+
+/// The rate since the previous point, so that no burst falls between two points. It falls back to [`rate`] if the data source
+/// assumes more scrapes than there are.
+pub(super) fn burst_rate(by: &str, counter: &str) -> String {
+    max(by, format!("rate({counter}[$__rate_interval]) or rate({counter}[3m])"))
+}
+
+/// The events since the previous point. Each is at one point, also if two exporters count it at different times.
+pub(super) fn count_events(by: &str, counter: &str) -> String {
+    let before = format!("{counter} offset $__interval");
+    format!("clamp_min({} - {}, 0)", max(by, format!("{counter} and {before}")), max(by, before))
+}
+
+/// The mean length of the stalls since the previous point.
+pub(super) fn stall_length(by: &str) -> String {
+    format!(
+        "{} / ({} > 0)",
+        burst_rate(by, "@node_stalled_seconds_total"),
+        burst_rate(by, "@node_stalls_total")
+    )
+}
+
+/// The memory of the script engines. Older servers report only that of Lua.
+pub(super) fn script_engines(by: &str) -> String {
+    format!("{} or {}", peak(by, "@node_memory_script_engines_bytes"), peak(by, "@node_memory_lua_bytes"))
+}

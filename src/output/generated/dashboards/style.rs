@@ -1,0 +1,167 @@
+//! How values are shown: their unit, their colours, and words in place of numbers.
+
+use serde_json::{Map, Value, json};
+
+use crate::checks::{CHECKS, Check};
+use crate::model::check_limits::Limits;
+use crate::model::finding::Severity;
+
+/// A value, the text that is shown for it, and its colour.
+pub(super) type State = (&'static str, &'static str, &'static str);
+
+/// The style of a panel, of a column or of a series.
+#[derive(Clone, Copy)]
+pub(super) struct Style {
+    /// A unit of Grafana.
+    unit: &'static str,
+    decimals: Option<u8>,
+    /// The colour below a value, that value, and the colour from there on.
+    colors: Option<(&'static str, f64, &'static str)>,
+    /// The keys of the limits whose defaults colour a value, ascending.
+    pub(super) limits: &'static [&'static str],
+    states: &'static [State],
+    link: &'static str,
+    /// Whether it is a long text. On the dashboard of a node, the code of a check stands for its summary there.
+    pub(super) is_prose: bool,
+}
+
+pub(super) const COUNT: Style = Style::new("none").decimals(0);
+pub(super) const RATIO: Style = Style::new("none").decimals(2);
+pub(super) const PERCENT: Style = Style::new("percentunit");
+pub(super) const SECONDS: Style = Style::new("s");
+pub(super) const UPTIME: Style = Style::new("dtdurations").decimals(0);
+pub(super) const BYTES: Style = Style::new("decbytes");
+pub(super) const BYTE_RATE: Style = Style::new("Bps");
+pub(super) const RATE: Style = Style::new("ops");
+pub(super) const MESSAGE_RATE: Style = Style::new("mps");
+pub(super) const TEXT: Style = Style::new("string");
+pub(super) const PROSE: Style = Style { is_prose: true, ..TEXT };
+pub(super) const TIME: Style = Style::new("time:MMM D, HH:mm").states(&[("0", "-", "")]);
+pub(super) const POLL_AGE: Style = SECONDS.decimals(0).warn_from(120.0, "orange");
+/// A share of requests. 2 stands for an unknown share, so that it sorts above all others.
+pub(super) const FAILING: Style =
+    PERCENT.warn_from(0.0, "red").states(&[("0", "0%", "green"), ("2", "unknown", "purple")]);
+pub(super) const LAG: Style = BYTES.limits(&["replication_lag_bytes"]);
+pub(super) const RESPONSE_TIME: Style = SECONDS.limits(&["node_response_seconds"]);
+pub(super) const YES_OR_NO: Style =
+    COUNT.states(&[("0", "no", "orange"), ("1", "yes", "green"), ("2", "unknown", "purple")]);
+pub(super) const CLUSTER_STATE: Style = COUNT.states(&[("0", "fail", "red"), ("1", "ok", "green")]);
+pub(super) const FRAGMENTATION_RATIO: Style =
+    RATIO.limits(&["fragmentation_elevated_ratio", "fragmentation_ratio"]).states(&[("0", "low", "")]);
+pub(super) const PRIORITY: Style =
+    TEXT.states(&[("P1", "P1", "red"), ("P2", "P2", "orange"), ("P3", "P3", "yellow")]);
+
+/// The values of `rediscluster_verdict`, and one for a check that is shown below it.
+pub(super) const VERDICT: Style = COUNT.states(&[
+    ("0", "ok", "green"),
+    ("1", "P3", "yellow"),
+    ("2", "P2", "orange"),
+    ("3", "unknown", "purple"),
+    ("4", "P1", "red"),
+    ("5", "P1, state unknown", "dark-red"),
+    ("6", "fires", "blue"),
+]);
+
+pub(super) const RUNBOOK_LINK: Style = TEXT.link("${exporter}/runbooks/${__value.raw}");
+pub(super) const CLUSTER_LINK: Style = TEXT.link("/d/rediscluster-cluster?var-redis_cluster=${__value.raw}");
+pub(super) const NODE_LINK: Style =
+    TEXT.link("/d/rediscluster-node?var-redis_cluster=${redis_cluster}&var-redis_node=${__value.raw}");
+
+impl Style {
+    const fn new(unit: &'static str) -> Self {
+        Self { unit, decimals: None, colors: None, limits: &[], states: &[], link: "", is_prose: false }
+    }
+
+    pub(super) const fn decimals(self, decimals: u8) -> Self {
+        Self { decimals: Some(decimals), ..self }
+    }
+
+    pub(super) const fn warn_from(self, value: f64, color: &'static str) -> Self {
+        Self { colors: Some(("green", value, color)), ..self }
+    }
+
+    pub(super) const fn warn_below(self, value: f64, color: &'static str) -> Self {
+        Self { colors: Some((color, value, "green")), ..self }
+    }
+
+    pub(super) const fn limits(self, limits: &'static [&'static str]) -> Self {
+        Self { limits, ..self }
+    }
+
+    pub(super) const fn states(self, states: &'static [State]) -> Self {
+        Self { states, ..self }
+    }
+
+    pub(super) const fn link(self, link: &'static str) -> Self {
+        Self { link, ..self }
+    }
+
+    /// Whether its colours tell good from bad, whatever limits are configured.
+    pub(super) fn is_judged(&self) -> bool {
+        self.colors.is_some() || self.states.iter().any(|(.., color)| !color.is_empty())
+    }
+
+    /// The options of a field in Grafana. A number in a table is not green, so that the problems stand out.
+    pub(super) fn to_options(self, is_cell: bool) -> Value {
+        let neutral = if is_cell { "transparent" } else { "text" };
+        let mut steps = match self.colors {
+            Some((below, value, above)) => vec![
+                json!({ "color": if is_cell { neutral } else { below }, "value": null }),
+                json!({ "color": above, "value": to_number(value) }),
+            ],
+            None => vec![json!({ "color": neutral, "value": null })],
+        };
+        for key in self.limits {
+            steps.push(json!({ "color": find_color(key), "value": json!(Limits::default())[key].as_f64().map(to_number) }));
+        }
+        let mut options = json!({ "unit": self.unit, "thresholds": { "mode": "absolute", "steps": steps } });
+        if let Some(decimals) = self.decimals {
+            options["decimals"] = decimals.into();
+        }
+        if !self.states.is_empty() {
+            options["mappings"] = map_states(self.states.iter().copied());
+        }
+        if !self.link.is_empty() {
+            let is_dashboard = self.link.starts_with('/');
+            let kept = if is_dashboard {
+                "&${datasource:queryparam}&${job:queryparam}&${__url_time_range}"
+            } else {
+                ""
+            };
+            options["links"] = json!([{ "title": "Open", "targetBlank": !is_dashboard, "url": format!("{}{kept}", self.link) }]);
+        }
+        options
+    }
+}
+
+/// A whole number has no decimals, as in the files that Grafana and jsonnet write.
+pub(super) fn to_number(value: f64) -> Value {
+    if value.fract() == 0.0 { (value as i64).into() } else { value.into() }
+}
+
+pub(super) fn map_states(states: impl Iterator<Item = State>) -> Value {
+    let mut options = Map::new();
+    for (index, (value, text, color)) in states.enumerate() {
+        let mut shown = json!({ "index": index, "text": text });
+        if !color.is_empty() {
+            shown["color"] = color.into();
+        }
+        options.insert(value.to_owned(), shown);
+    }
+    json!([{ "type": "value", "options": options }])
+}
+
+/// The most urgent check that reads a limit.
+pub(super) fn find_check_of_limit(key: &str) -> Option<&'static Check> {
+    CHECKS.into_iter().find(|check| check.limits.contains(&key))
+}
+
+/// The colour of the priority of that check.
+pub(super) fn find_color(key: &str) -> &'static str {
+    match find_check_of_limit(key).map(|check| check.severity) {
+        Some(Severity::P1) => "red",
+        Some(Severity::P2) => "orange",
+        Some(Severity::P3) => "yellow",
+        None => "text",
+    }
+}
