@@ -152,8 +152,11 @@ fn every_query_returns_series_from_a_real_cluster() {
     assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER"]), "OK");
     cluster.kill(cluster.replica(1));
     move_one_of_three_keys(&cluster, &pair[0]);
+    pair[0]
+        .until("the speed is known", |s| s.find("rediscluster_migration_remaining_seconds", &[]).is_some());
+    scrapes.extend(record_scrapes(&pair[0], 1));
     wait_for_results(&prometheus, JOB_OF_BOTH, &queries, cluster.nodes());
-    scrapes.extend(record_scrapes(&pair[0], 2));
+    scrapes.extend(record_scrapes(&pair[0], 1));
     let fault_queries: Vec<_> = queries.iter().filter(|(at, _)| in_trouble(at)).cloned().collect();
     for job in SPLIT_JOBS {
         wait_for_results(&prometheus, job, &fault_queries, cluster.nodes());
@@ -196,6 +199,8 @@ fn assert_same_series(prometheus: &Prometheus, job: &str, queries: &[(String, St
     let by_exporter = ["cluster: Poll", "cluster: Exporter"];
     for (at, expr) in queries.iter().filter(|(at, _)| !by_exporter.iter().any(|title| at.starts_with(title)))
     {
+        // A series that only one scrape has seen must leave the window soon.
+        let expr = &expr.replace("$__rate_interval", "15s");
         let ask = |job| query_labels(prometheus, &with_variables(expr, job, node));
         await_that(&format!("{at}: two exporters in {job} give the series of one"), || {
             ask(job) == ask(JOB_OF_ONE)
