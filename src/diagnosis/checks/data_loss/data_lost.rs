@@ -29,6 +29,11 @@ pub(in crate::checks) static CHECK: Check = check! {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let losses = context.history.data_losses.iter();
     let owners = losses.filter_map(|(id, loss)| Some((context.view.member(*id)?, loss)));
+    // A copy in the memory of a node can vanish at any moment, and one on a silent node when that returns. Backups can wait.
+    let owners = owners.sorted_by_cached_key(|(owner, loss)| {
+        let copies = find_copies(context, owner, loss);
+        (copies.is_empty(), copies.iter().all(|node| node.keys().is_none()))
+    });
     let first_poll = "the first poll does not show how many keys there were before";
     let moved = context.history.moved_losses.iter().map(|loss| build_move_finding(context, loss));
     let writes = context.view.members.iter().filter_map(|member| find_lost_writes(context, member));

@@ -188,3 +188,15 @@ fn linked_replica_that_keeps_the_keys_of_slots_that_were_given_away_is_saved_to_
         &["Save `10.0.0.4:6379` to disk", "Copy the RDB file", "Copy the data", "Restore"],
     );
 }
+
+#[test]
+fn loss_with_a_live_copy_comes_first() {
+    let before = with_keys(with_keys(filled(1), "m2", 1009), "r2", 1009);
+    for (emptied, cut_off) in [("r1", "r2"), ("r2", "r1")] {
+        let both = restarted(restarted(before.clone(), "m1", 0), "m2", 0);
+        let after = with_keys(both, emptied, 0).link(cut_off, Link::Down { seconds: 3 });
+        let checked = poll_all(&[before.clone(), after]);
+        let situations = Vec::from_iter(checked.findings("data_lost").iter().map(|it| it.situation));
+        assert_eq!(situations, ["replica_has_the_keys", "only_files_have_the_keys"], "{cut_off}");
+    }
+}
