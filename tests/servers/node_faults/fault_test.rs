@@ -28,13 +28,18 @@ const BY_LINKS: [&str; 4] = [
 const OFFSET: &str = "rediscluster_node_replication_offset_bytes";
 
 /// Metrics that a node has while it does not reply.
-const LEFT: [&str; 3] =
-    ["rediscluster_node_ask_error", "rediscluster_node_suspected_by", "rediscluster_node_up"];
+const LEFT: [&str; 4] = [
+    "rediscluster_node_ask_error",
+    "rediscluster_node_name_info",
+    "rediscluster_node_suspected_by",
+    "rediscluster_node_up",
+];
 
 /// Metrics that it may have as well: the response time of its last invalid reply, and the lag of a replica, which its
 /// primary reports.
-const MAY_BE_LEFT: [&str; 5] = [
+const MAY_BE_LEFT: [&str; 6] = [
     "rediscluster_finding",
+    "rediscluster_problem_start_timestamp_seconds",
     "rediscluster_node_response_seconds",
     "rediscluster_node_replication_lag_bytes",
     "rediscluster_node_replication_lag_seconds",
@@ -300,8 +305,8 @@ pub(super) fn reachable(samples: &Samples) -> f64 {
 /// All series of clusters and nodes, without exporter metrics. With many nodes also without those from CLUSTER LINKS, which
 /// is only sent to a few nodes per poll.
 fn series(samples: &Samples, small: bool) -> Series {
-    // Whether an alert is due depends on how long its problem has lasted.
-    let others = ["rediscluster_exporter_", "rediscluster_alert"];
+    // Whether an alert is due depends on how long its problem has lasted. The texts of problems change with the time, too.
+    let others = ["rediscluster_exporter_", "rediscluster_alert", "rediscluster_problem_"];
     let tells = |name: &str| {
         name.starts_with("rediscluster_") && !others.iter().any(|prefix| name.starts_with(prefix))
     };
