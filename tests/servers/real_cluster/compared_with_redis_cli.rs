@@ -108,7 +108,8 @@ fn cluster_metrics_are_those_of_a_healthy_cluster() {
     for name in ["rediscluster_failovers_total", "rediscluster_topology_changes_total"] {
         assert_eq!(samples.kind(name), Some("counter"), "{name}");
     }
-    assert!(samples.series() < 1500, "{} series for six nodes", samples.series());
+    // The manual gives 1,518. A busy machine adds series for stalls, slow commands and their findings.
+    assert!(samples.series() < 1600, "{} series for six nodes", samples.series());
 }
 
 #[test]
