@@ -2,7 +2,7 @@
 #
 # The exporter cannot decide these alerts: they are about its absence, about several exporters, or about the time before it started.
 #
-# The part that begins with `* on` only adds redis_owner and redis_environment from rediscluster_up. Its `or` keeps the alert of a
+# The last `* on` of a rule only adds redis_owner and redis_environment from rediscluster_up. Its `or` keeps the alert of a
 # cluster without that series, and `^ 0` keeps the value. If exporters disagree about the owner, each owner gets an alert, or topk chooses one.
 groups:
   - name: redis-cluster-exporter
@@ -215,7 +215,7 @@ groups:
             and predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[15m:1m], 4 * 3600)
               > last_over_time(max by (redis_cluster, redis_node) (rediscluster_node_memory_limit_bytes)[5m:1m])
             and last_over_time(max by (redis_cluster, redis_node) ((1 - rediscluster_node_memory_evicting)
-              * rediscluster_node_memory_used_bytes / rediscluster_node_memory_limit_bytes)[5m:1m]) > 0.5)
+              * rediscluster_node_memory_used_bytes / rediscluster_node_memory_limit_bytes)[5m:15s]) > 0.5)
           * on (redis_cluster, redis_node) group_right () group by (redis_cluster, redis_node, redis_shard) (last_over_time(rediscluster_node_info[5m]))
           * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
             last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_info) ^ 0
