@@ -16,6 +16,7 @@ CHANGES = re.compile(
     r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
 )
 FAILURE = re.compile(r"^.*(?:\bERR\b|Could not connect|CLUSTERDOWN|NOAUTH|WRONGPASS|NOPERM|MISCONF|not found).*", re.M)
+NO_PROVEN_LOSS = "To restore anyway, leave out --if-lost"  # the command leaves the restore to the person
 REFUSED = (1, 3)  # exit codes of `repair`: refused or failed, and cannot tell
 HOLD_SECONDS = 600  # a sync delay of this length is a hold
 
@@ -126,7 +127,7 @@ class Call:
             return "fails"
         if status:
             return f"exit {status}" if must_succeed else ""
-        return "" if within(12, self.has_effect) else "no effect"
+        return "" if NO_PROVEN_LOSS in output or within(12, self.has_effect) else "no effect"
 
     def has_effect(self) -> bool:
         testbed, nodes, arguments = self.testbed, self.nodes, self.arguments

@@ -13,6 +13,7 @@ from shape import name_tls_files
 from testbed import Testbed
 
 ADDRESS, CLUSTER = "127.0.0.1:19121", "shop"
+CHECK: list[str] = []  # the command that prints the findings, in a run without a daemon
 
 
 def write_config(testbed: Testbed, settings: Json | None = None) -> Path:
@@ -45,6 +46,10 @@ def start_exporter(binary: str, testbed: Testbed, settings: Json | None = None) 
     lab.until(lambda: fetch("/metrics"))
 
 
+def use_check(binary: str, testbed: Testbed, settings: Json) -> None:
+    CHECK[:] = [binary, "check", "--format", "json", "--config.file", str(write_config(testbed, settings))]
+
+
 def fetch(path: str) -> str:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with opener.open(f"http://{ADDRESS}{path}", timeout=20) as reply:
@@ -52,7 +57,8 @@ def fetch(path: str) -> str:
 
 
 def findings() -> list[Json]:
-    return list(json.loads(fetch("/api/v1/clusters"))["clusters"][0]["findings"])
+    report = subprocess.run(CHECK, stdout=subprocess.PIPE, check=False).stdout if CHECK else fetch("/api/v1/clusters")
+    return list(json.loads(report)["clusters"][0]["findings"])
 
 
 def name_of(finding: Json) -> str:

@@ -21,7 +21,7 @@ from disturbed import judge
 from disturbed.run import perform_call
 from disturbed.scenarios import plan_call
 from expectations import Expectations
-from exporter import findings, start_exporter
+from exporter import findings, start_exporter, use_check
 from lab import Json
 from ledger import add_up, list_needless_revivals
 from limits import Tally, add_limit
@@ -44,14 +44,14 @@ PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
 STRICT = ("regressions", "procedures", "obstacles")  # each of their runs must pass
 FOR_EVERY_SERVER = ("procedures", "obstacles")  # no scenario of these needs a certain server
 # Each suite is the table NAME.txt. The suite with the longest runs comes first.
-SUITES = ("copies", "faults", "situations", "operations", "zones", *STRICT)
+SUITES = ("copies", "guesses", "faults", "situations", "operations", "zones", *STRICT)
 ALIASES = dict(first="faults", second="situations", third="operations")
 ORDINARY = "ordinary"  # begins the name of the scenarios that are counted apart
 
 
 def cause_faults(binary: str, folder: Path, plan: Json) -> SampleTestbed:
     """Runs a scenario up to the moment at which the person acts. A control needs no exporter."""
-    samples = MANY_SAMPLES if plan["suite"] == "copies" else SAMPLES
+    samples = MANY_SAMPLES if plan["suite"] in ("copies", "guesses") else SAMPLES
     testbed = SampleTestbed(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
     for node in testbed.nodes if plan["traffic"] else []:
         lab.background(testbed.write_forever, node)
@@ -69,6 +69,8 @@ def cause_faults(binary: str, folder: Path, plan: Json) -> SampleTestbed:
     testbed.write_briefly()
     if plan["rounds"] and plan["exporter"] == "after":
         start_exporter(binary, testbed, settings)
+    if plan["exporter"] == "check":
+        use_check(binary, testbed, settings)
     time.sleep(REACTS - 12)
     for _ in range(LATE_CHANGES if "reacts" in plan else 0):
         testbed.change_everywhere()
@@ -154,14 +156,16 @@ def plan_situation(dice: random.Random, number: int, suite: list[list[str]]) -> 
     return dict(plan, shape=shape, operations=[draw(dice, plan["server"], name, weight, "primary", steps)])
 
 
-def expand_how(row: list[str]) -> list[list[str]]:
+def list_variants(row: list[str]) -> list[list[str]]:
+    if "exporter=WHO" in "".join(row):
+        return [[cell.replace("WHO", who) for cell in row] for who in ("before", "after", "check")]
     return [[*row[:-1], row[-1].replace("HOW", how)] for how in ("kill", "freeze", "lose")] if "HOW" in row[-1] else [row]
 
 
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
     plan = dict(faults=plan_faults, operations=plan_call, obstacles=plan_call).get(name, plan_situation)
     suite = [row for row in rows(f"{name}.txt", "|") for _ in range(1 if plan is plan_call else int(row[1]))]
-    suite = [variant for row in suite for variant in expand_how(row)]
+    suite = [variant for row in suite for variant in list_variants(row)]
     random.Random(args.seed).shuffle(suite)
     plans = [
         dict(suite=name, id=f"{args.seed}/{n}", rounds=ROUNDS) | plan(random.Random(f"{args.seed}/{n}"), n, suite)

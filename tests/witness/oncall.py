@@ -1,19 +1,20 @@
 """A literal, tired operator: does what the keys of the steps ask for, and thinks no further.
 
 It follows `action`, `nodes`, `commands` and `must_succeed`. It ends a list when a step that must succeed fails, and runs no
-command that is a choice. For BACKUP_HOST, it starts a temporary server from each copy that has missing markers. For NEW_HOST,
+command that is a choice. For BACKUP_HOST, it starts a temporary server from the newest copy of each shard. For NEW_HOST,
 it starts an empty server. It has no backup unless the scenario makes one.
 """
 
 import json
 import re
 import time
+from pathlib import Path
 
 import lab
-from calls import Call
+from calls import NO_PROVEN_LOSS, Call
 from exporter import findings, list_open, name_of
 from lab import Json, Node
-from markers import markers_in, markers_loaded_from, markers_saved_in
+from markers import markers_in, markers_loaded_from, markers_saved_in, slot_of
 from samples import read_directory, read_values
 from terminal import BACKUP_IP, Terminal
 from testbed import Testbed, within
@@ -45,7 +46,8 @@ PATTERNS = [
     (r"^Wait ", "wait"),
     (r"^(?:Read|Look|Check|Find|Confirm|Decide|Test|Leave|Keep)\b", "read"),
 ]
-# The only condition in a text that the operator heeds.
+# The only conditions in a text that the operator heeds.
+UNLESS_RESTORED = "Leave out the copy"
 NEVER_HAD_KEYS = "only if they never had keys"
 # A step that leaves a restore to the person. The operator never takes that choice.
 RESTORE_CHOICE = re.compile(r"^Decide whether .*\brestor")
@@ -202,6 +204,7 @@ class Operator:
             return False
         self.testbed.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
+        self.has_declined_restore |= NO_PROVEN_LOSS in output
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
             if not lacks_file and (problem := part.find_problem(its_status, output, step["must_succeed"])):
@@ -214,16 +217,25 @@ class Operator:
         return status == 0
 
     def restore_copies(self, line: str, step: Json) -> bool:
-        """Runs a command with a temporary server for each RDB file and each AOF with missing markers. No refusal is excused."""
+        """Runs a command with a temporary server for one RDB file or AOF of each shard: the newest, which has most markers."""
+        newest: dict[int, tuple[Path, str]] = {}
+        files = [(markers_loaded_from(copy, is_aof=aof == "yes"), copy, aof) for copy in self.copies for aof in ("no", "yes")]
+        for markers, copy, aof in sorted(files, key=lambda file: len(file[0])):
+            slots = set(map(slot_of, markers))
+            newest |= {shard: (copy, aof) for shard, its_slots in enumerate(lab.SLOTS) if not slots.isdisjoint(its_slots)}
         results = []
-        for copy in self.copies:
-            for aof in "no", "yes":
-                if markers_loaded_from(copy, is_aof=aof == "yes") - self.testbed.with_their_owner():
-                    self.note(f"    temporary server for {copy.name}, appendonly {aof}")
-                    with self.terminal.serve_copy(copy, aof):
-                        results.append(self.run(self.terminal.read(line), step))
+        for copy, aof in dict.fromkeys(newest.values()):
+            if self.is_needed(copy, aof, step):
+                self.note(f"    temporary server for {copy.name}, appendonly {aof}")
+                with self.terminal.serve_copy(copy, aof):
+                    results.append(self.run(self.terminal.read(line), step))
         self.commands += len(results[1:])
         return all(results)
+
+    def is_needed(self, copy: Path, aof: str, step: Json) -> bool:
+        """A finding about a loss names the lost keys. Other steps restore whatever is missing, unless they exclude the copy."""
+        is_back = markers_loaded_from(copy, is_aof=aof == "yes") <= self.testbed.with_their_owner()
+        return not (is_back and (UNLESS_RESTORED in step["text"] or self.followed[-1]["check"] == "data_lost"))
 
     # By hand
 

@@ -74,6 +74,23 @@ class SampleTestbed(LedgerTestbed):
         for number in range(1, EXPIRING_KEYS + 1):
             node("SET", f"{{{lab.TAGS[node.shard][0]}}}expiring{number}", FIRST, "EX", 2 * number)
 
+    def do_tokens(self, node: Node, count: str, seconds: str) -> None:
+        for number in range(int(count)):
+            node("SET", f"{{{lab.TAGS[node.shard][0]}}}expiring{number}", FIRST, "EX", seconds)
+
+    def do_jobs(self, node: Node, count: str) -> None:
+        node("MSET", *(word for number in range(int(count)) for word in (f"{{{lab.TAGS[node.shard][0]}}}job{number}", FIRST)))
+
+    def do_drain(self, node: Node) -> None:
+        node("DEL", *node("KEYS", "*job*"))
+
+    def do_purge(self, node: Node) -> None:
+        for key in self.other(node)("KEYS", "*sm*"):
+            if slot_of(key) in lab.SLOTS[node.shard]:
+                self.other(node)("DEL", key)
+                self.confirmed[key] = None
+        self.untouched[node.shard] = [n for n in self.untouched[node.shard] if self.confirmed.get(name_sample(node.shard, n))]
+
     def count_lost_expiries(self) -> int:
         owners = set(self.find_owners(self.nodes).values())
         return sum(self.ask(node, "TTL", key) == -1 for node in owners for key in self.ask(node, "KEYS", "*expiring*"))

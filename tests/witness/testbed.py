@@ -154,6 +154,8 @@ class Testbed(lab.Lab):
         self.excuse_settings(node)
         if how == "kill":
             self.stop(node, signal.SIGKILL)
+        elif how == "stop":
+            self.stop(node)
         elif how == "dead":
             self.do_down(node, "lose")
             self.stop(node, signal.SIGKILL)
