@@ -4,7 +4,8 @@
 //! | file | question |
 //! |---|---|
 //! | `presence.rs`, `liveness.rs` | Who reaches a node, and does it still work? |
-//! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? Has a primary lost its keys? |
+//! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? How many keys must be missing for a loss? |
+//! | `loss_proof.rs` | Is it proven that a primary has lost the keys of a copy? |
 //! | `histories.rs` | Has a history writes that a node lacks? |
 //! | `votes.rs` | Do enough primaries vote? |
 //! | `election.rs` | Would a replica be elected if its primary failed? |
@@ -17,6 +18,7 @@ mod election;
 mod handover;
 mod histories;
 mod liveness;
+mod loss_proof;
 mod loss_threshold;
 mod presence;
 mod ranking;
@@ -35,8 +37,10 @@ pub use election::{
 pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub use histories::Histories;
 pub use liveness::{Liveness, find_liveness, is_serving};
-pub use loss_threshold::DELETING_COMMANDS;
-pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
+pub use loss_proof::{
+    LossProof, SinceCopy, find_loss_proof, has_imported_keys, has_more_flushes, has_orphans_from_file,
+};
+pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use presence::Presence;
 pub use ranking::{is_better_copy, rank_for_handover, rank_replicas};
 pub use votes::{Votes, is_working};

@@ -1,7 +1,7 @@
 //! Packs commands, and records whether one of them can change a server.
 
 /// The commands that change nothing. Any other one needs the consent of the person.
-const READS: [&[&str]; 24] = [
+const READS: [&[&str]; 25] = [
     &["EXISTS"],
     &["DUMP"],
     &["PEXPIRETIME"],
@@ -19,6 +19,7 @@ const READS: [&[&str]; 24] = [
     &["FUNCTION", "LIST"],
     &["AUTH"],
     &["DBSIZE"],
+    &["RANDOMKEY"],
     &["INFO"],
     &["PING"],
     &["READONLY"],

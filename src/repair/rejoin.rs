@@ -1,13 +1,13 @@
-//! The operation `rejoin`: saves the nodes that wait for a full sync, restores their keys, and ends the holds of their shard.
+//! The operation `rejoin`: saves the nodes that wait for a full sync, restores the newest copy, and ends the holds of their shard.
 
 mod decision;
+mod files;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::error::{RepairError, Result};
-use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
 use crate::model::address::Target;
@@ -16,14 +16,15 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::formats::format_keys;
 use crate::model::formats::join_first;
 use crate::model::shell_quote::quote_for_shell;
-use crate::operations::arguments::{Operation, Rejoin, Restore};
+use crate::operations::arguments::{Operation, Rejoin};
 use crate::operations::decision::{Announcement, Refusal};
 use crate::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
-use crate::operations::nodes::{find_target, require_target};
+use crate::operations::nodes::find_target;
 use crate::operations::rejoin::{
     describe_membership, describe_missed_hold, have_requested_full_syncs, is_outdated_primary,
     list_endangered_nodes, list_possible_holders, needs_replicas_to_write,
 };
+use files::Files;
 
 /// How long a replica takes to call its primary. It tries once a second.
 const REQUEST_WAIT: Duration = Duration::from_secs(3);
@@ -48,7 +49,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     if held.is_empty() {
         session.print("No server of the shard holds back a full sync, so no key is saved or restored.");
     } else {
-        nodes.extend(rescue(session, arguments, &held, node.is_none()).await?);
+        nodes.extend(rescue(session, arguments, &held, node).await?);
     }
     if let Some(text) = unprotected {
         session.set_way_forward([]);
@@ -129,84 +130,34 @@ async fn wait_for_loading_nodes(session: &mut Session, id: NodeId) -> Result<()>
     Ok(())
 }
 
-/// Asks, saves, restores and releases. Returns the saved nodes.
+/// Asks, saves, restores and releases. Returns the saved nodes. `named` is the node of the call, if it has returned.
 async fn rescue(
     session: &mut Session,
     arguments: &Rejoin,
     held: &[(Target, SyncSettings)],
-    is_away: bool,
+    named: Option<NodeId>,
 ) -> Result<Vec<NodeId>> {
     let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
     let have_requested = |view: &ClusterView| have_requested_full_syncs(view, &holders).then_some(());
     if have_requested(&session.view).is_none() {
         session.wait_for("the replicas to call their primary", REQUEST_WAIT, have_requested).await;
     }
-    let first = list_endangered_nodes(&session.view, &holders).first().map(|node| node.id);
-    let mut file = match first {
-        Some(id) => Some(create_file(session, arguments, id).await?),
-        None => None,
-    };
-    let announcement =
-        announce(session, arguments, held, file.as_ref().map(|(_, file)| &*file.name), is_away).await?;
-    if is_away {
+    let mut files = Files { arguments, holders: &holders, named, saved: Vec::new() };
+    let first = files.create_next(session).await?;
+    let name = first.as_ref().map(|file| &*file.writer.name);
+    let announcement = announce(session, arguments, held, name, named.is_none()).await?;
+    if named.is_none() {
         session.ask_separately();
     }
     if session.confirm(&announcement).await? {
         session.reach_cluster().await?;
     }
-    // Another node can return while one is saved.
-    let mut saved = Vec::new();
-    while let Some(id) = list_endangered_nodes(&session.view, &holders)
-        .iter()
-        .map(|node| node.id)
-        .find(|id| !saved.contains(id))
-    {
-        let (_, writer) = match &mut file {
-            Some(file) => file,
-            None => file.insert(create_file(session, arguments, id).await?),
-        };
-        let target = session
-            .view
-            .member(id)
-            .map(require_target)
-            .ok_or_else(|| Refusal::UnknownNode(id.to_string()))??;
-        session.wait_for_server(&target, true).await?;
-        let keys = save::save_node(session, &target, writer).await;
-        let keys = keys.inspect_err(|error| {
-            if matches!(error, RepairError::Refused(_)) {
-                session.set_way_forward([]);
-            }
-        })?;
-        session.print(format!("Read {} of {target}.", format_keys(keys)));
-        saved.push(id);
-        session.reach_cluster().await?;
-    }
-    let Some((path, mut writer)) = file.filter(|_| !saved.is_empty()) else {
+    let newest = files.save_all(session, first).await?;
+    let saved = files.saved;
+    let Some((restore, keys)) = newest else {
         return release_all(session, &holders, &saved).await.map(|()| saved);
     };
-    writer.finish().await?;
-    if let Some(wanted) = arguments.file.as_deref().filter(|wanted| *wanted != path) {
-        match save::give_name_to_newer(&path, wanted).await {
-            Ok(earlier) => {
-                session.print(format!("The earlier file is kept as {}.", earlier.display()));
-                writer.name = wanted.display().to_string();
-            }
-            // Both files stay, so the rejoin can go on.
-            Err(error) => session.print(error.to_string()),
-        }
-    }
-    session.print(format!(
-        "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
-        writer.name
-    ));
-    let seed = session.view.any_replying_member().and_then(|node| session.write_address(node));
-    let restore = Restore { source: writer.name.clone(), seed: seed.unwrap_or_default(), if_lost: false };
-    if arguments.no_restore {
-        let primary =
-            session.view.member(saved[0]).and_then(|node| session.view.primary_of(node)?.replies_at());
-        decision::offer_restore(session, restore, writer.keys, primary).await;
-        return release_all(session, &holders, &saved).await.map(|()| saved);
-    }
+    let path = PathBuf::from(&restore.source);
     let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
     session.set_way_forward([Operation::Restore(restore), again.clone()]);
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
@@ -216,7 +167,7 @@ async fn rescue(
             prove_membership(session, *id).await?;
         }
     }
-    let restored = match restore::restore_file(session, &path, writer.keys).await {
+    let restored = match restore::restore_file(session, &path, keys).await {
         Ok(tally) => session.conclude(tally.to_string()).await,
         Err(error) => Err(error),
     };
@@ -232,25 +183,6 @@ async fn rescue(
         }
     }
     release_all(session, &holders, &saved).await.map(|()| saved)
-}
-
-async fn create_file(session: &Session, arguments: &Rejoin, node: NodeId) -> Result<(PathBuf, KeyWriter)> {
-    let path = match &arguments.file {
-        Some(path) if arguments.no_restore && is_file_of_save(path) => name_with_time(path, "newer"),
-        Some(path) => path.clone(),
-        None => KeyWriter::choose_path(&node.to_string(), ""),
-    };
-    let mut server = session.connect_to(node).await?;
-    let info = server.read_info().await?;
-    let origin = session.read_origin(&mut server, &info).await?;
-    let address = session.view.member(node).and_then(|member| session.write_address(member));
-    let [save, restore] = session.write_streams(&address.unwrap_or_else(|| node.to_string()), &path);
-    let way_out = format!(
-        "Give a path that can be written with --file, or use standard output.{}\n{save}\nIf the keys are to be restored, run:\n\
-         {restore}\nWhen each waiting node is saved, end the hold with `repair release PRIMARY --discard-keys`.",
-        session.describe_stream_login()
-    );
-    KeyWriter::create(&path, &way_out).map(|writer| (path, writer.with_origin(&origin)))
 }
 
 /// What the rescue will do. It also tests that the login may release the holds.

@@ -19,16 +19,17 @@ use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
 use crate::model::formats::format_keys;
 use crate::model::formats::format_seconds;
+use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
 use crate::operations::arguments::Restore;
 use crate::operations::decision::Announcement;
 use crate::operations::key_access::{BATCH_BYTES, list_databases};
 use crate::operations::nodes::parse_target;
-use crate::operations::routes::list_owners_awaiting_coverage;
+use crate::operations::routes::{compute_slot, list_owners_awaiting_coverage};
 use crate::operations::server_state::{Reliance, count_keys};
 use crate::operations::topology::set::FULL_COVERAGE;
 use crate::system_clock::wall_time;
-use if_lost::{Need, find_need};
+use if_lost::find_reason_to_skip;
 use merge::{describe_merge, find_foreign_origin};
 
 /// Where the keys come from.
@@ -114,18 +115,13 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         reader.verify(session.terminal).await?;
         reader.contents
     };
-    if arguments.if_lost {
-        match find_need(session, &contents).await? {
-            Need::Nothing(result) => return Ok(result),
-            Need::Restore(reason) => print_need(session, &reason),
-        }
+    if arguments.if_lost
+        && let Some(result) = find_reason_to_skip(session, &contents).await?
+    {
+        return Ok(result);
     }
     confirm_file(session, &arguments.source, &contents).await?;
     Ok(restore_file(session, path, contents.keys).await?.to_string())
-}
-
-fn print_need(session: &Session, reason: &str) {
-    session.print(format!("--if-lost does not prevent this restore, because {reason}."));
 }
 
 /// Shows where the keys of a file are from, and asks.
@@ -184,11 +180,12 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     } else if arguments.if_lost || may_merge {
         first = reader.read_batch().await?.unwrap_or_default();
     }
-    if arguments.if_lost {
-        match find_need(session, &reader.contents).await? {
-            Need::Nothing(_) => return skip_stream(session, reader).await,
-            Need::Restore(reason) => print_need(session, &reason),
-        }
+    if arguments.if_lost && find_reason_to_skip(session, &reader.contents).await?.is_some() {
+        // Its later keys can still show a loss.
+        reader.verify(session.terminal).await?;
+        let text = "The input can be read only once, so no key is restored. Run the command again without --if-lost.";
+        let result = find_reason_to_skip(session, &reader.contents).await?;
+        return result.ok_or_else(|| RepairError::Failed(text.to_owned()));
     }
     confirm_file(session, "The input", &reader.contents).await?;
     let (checked, reader) = (reader.contents.list_own_slots(), Box::new(reader));
@@ -196,18 +193,6 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
     Ok(transfer(session, restorer, first, source).await?.to_string())
-}
-
-/// Verifies the rest of a stream whose first keys show no loss. It fails if the rest shows one.
-async fn skip_stream(session: &Session, mut reader: KeyReader) -> Result<String> {
-    reader.verify(session.terminal).await?;
-    match find_need(session, &reader.contents).await? {
-        Need::Nothing(result) => Ok(result),
-        Need::Restore(reason) => Err(RepairError::Failed(format!(
-            "Keys may be lost, because {reason}. The input can be read only once, so no key is restored. Run the command again \
-             without --if-lost."
-        ))),
-    }
 }
 
 async fn restore_server(session: &mut Session, target: &Target, arguments: &Restore) -> Result<String> {
@@ -229,7 +214,15 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
         )));
     }
     if arguments.if_lost {
-        print_need(session, "a server does not state where its keys were saved");
+        // Any key shows the shard of the copy.
+        server.select(list_databases(info)[0]).await?;
+        let mut contents = Contents::default();
+        if let Reply::Bulk(key) = server.call(&["RANDOMKEY"]).await? {
+            contents.slots.insert(compute_slot(&key));
+        }
+        if let Some(result) = find_reason_to_skip(session, &contents).await? {
+            return Ok(result);
+        }
     }
     let keys = count_keys(info);
     let summary = format!("Restore the keys of {target} that the cluster lacks.");

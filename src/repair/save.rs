@@ -96,6 +96,15 @@ async fn read_head(path: &Path) -> Contents {
     KeyReader::open(path).await.map(|reader| reader.contents).unwrap_or_default()
 }
 
+/// Whether a file has earlier keys of the server at this address, as far as it states its origin.
+pub(super) async fn is_earlier_copy(session: &Session, path: &Path, server: &str, info: &Info) -> bool {
+    let _permit = session.reserve_transfer().await;
+    read_head(path)
+        .await
+        .origin
+        .is_none_or(|it| it.server == server && !it.is_replaced_on(&session.view, info))
+}
+
 /// The size of a file without its origin, which can be larger than a few keys.
 async fn measure_keys(path: &Path) -> std::io::Result<u64> {
     Ok(fs::metadata(path)?.len().saturating_sub(read_head(path).await.head_bytes))

@@ -10,6 +10,7 @@ mod last_writes;
 mod lost_keys;
 mod lost_writes;
 mod orphaned_keys;
+mod position;
 
 pub use absences::{Absence, MIGRATING_COMMANDS};
 pub(super) use absences::{AbsenceTracker, LossFacts};

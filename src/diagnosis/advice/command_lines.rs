@@ -14,6 +14,9 @@ use crate::operations::arguments::Repair;
 /// Separates a command from what to know about it.
 const COMMENT: &str = "  # ";
 
+/// Stands for a comment that differs between the repetitions of a command.
+const REMARK: &str = "REMARK";
+
 /// Who gets the commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
@@ -92,6 +95,7 @@ impl CommandWriter<'_> {
                 Some(REWRITE) if index == 0 => {
                     [REWRITE_CAUTION, &comment].join("; ").trim_end_matches("; ").to_owned()
                 }
+                _ if template.ends_with(REMARK) => self.fill_in(&[REMARK], index),
                 _ => comment.clone(),
             };
             commands.push(Command { shell: ShellCommand { line, comment }, sends, is_repair, call: repair });

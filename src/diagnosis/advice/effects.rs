@@ -15,6 +15,9 @@ pub struct StepEffect {
     pub holders: Vec<NodeId>,
     /// The name and the value of the setting that it changes.
     pub setting: Option<(String, String)>,
+    /// The files that it restores. A later list can name another file for the same node.
+    #[serde(default)]
+    pub files: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +57,7 @@ impl StepEffect {
             && !(other.nodes.is_empty() && other.holders.is_empty())
             && other.nodes.iter().all(|id| self.nodes.contains(id))
             && other.holders.iter().all(|id| self.holders.contains(id))
+            && other.files.iter().all(|file| self.files.contains(file))
     }
 }
 

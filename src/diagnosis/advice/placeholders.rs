@@ -21,7 +21,7 @@ use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{Finding, Placeholder, role};
 use crate::model::formats::join_first;
 use crate::model::shell_quote::quote_for_shell;
-use crate::shard::{find_winner, is_claimant};
+use crate::shard::find_winner;
 
 /// The role of a node that replies, whichever it is.
 const ANY: &str = "ANY";
@@ -260,11 +260,9 @@ fn read_target(target: &Target, field: &str) -> Option<String> {
 
 /// The name of the file for the keys of a node. The epoch keeps it apart from that of an earlier failover.
 ///
-/// A replica reports the epoch of its primary. So the name has that of the node which this one will follow, and does not change
-/// between a save and its restore.
-fn name_file(member: &Member, view: &ClusterView) -> String {
+/// A replica reports the epoch of its primary. So the name has that of the node which this one will follow.
+pub(super) fn name_file(member: &Member, view: &ClusterView) -> String {
     let primary = view.primary_of(member).unwrap_or(member);
-    let heir =
-        if is_claimant(view, primary) { find_winner(view, primary) } else { view.find_successor(primary) };
+    let heir = view.find_successor(primary).or_else(|| find_winner(view, primary));
     format!("keys-{:.8}-{}.resp", member.id.to_string(), heir.unwrap_or(member).config_epoch)
 }

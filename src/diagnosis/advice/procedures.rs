@@ -112,7 +112,7 @@ impl Procedure {
         };
         let read_word = |position| shlex::split(call.words(position).first()?)?.pop();
         let setting = (kind == EffectKind::Setting).then(|| read_word(0).zip(read_word(1))).flatten();
-        StepEffect { kind, nodes, holders, setting }
+        StepEffect { kind, nodes, holders, setting, files: Vec::new() }
     }
 
     pub(super) fn steps(&self) -> &'static [StepTemplate<'static>] {
@@ -138,6 +138,8 @@ pub(super) struct Progress {
     pub(super) restored: BTreeSet<NodeId>,
     /// The primaries whose slots are served without them.
     given_up: BTreeSet<NodeId>,
+    /// Those of them whose slots went to another shard, without their keys.
+    given_away: BTreeSet<NodeId>,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
     /// The nodes whose disk was repaired.
@@ -168,7 +170,10 @@ impl Progress {
                     .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
             }
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
-            GIVE_UP => self.given_up.extend(ids),
+            GIVE_UP => {
+                self.given_up.extend(ids);
+                self.given_away.extend(roles.nodes_with_role(role::GONE));
+            }
             RESTORE_KEYS if !roles.nodes_with_role(role::TARGET).is_empty() => {
                 (self.files, self.copied) = Default::default();
             }

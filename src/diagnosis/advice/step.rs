@@ -93,7 +93,7 @@ impl ActionEffect {
     pub(super) fn from_name(action: &str) -> Self {
         match action {
             "start" | "resume" | "resume_or_start" | "reconnect" => Self::BringsBack,
-            "start_if_aof" | "start_with_old_volume" => Self::MayStart,
+            "start_with_old_volume" => Self::MayStart,
             "copy_data_directory" | "copy_rdb_file" | "save_on_host" => Self::CopiesFiles,
             _ => Self::Other,
         }

@@ -148,6 +148,10 @@ impl<'a> StepList<'a> {
             if matches!(effect.kind, EffectKind::Release | EffectKind::Restore) {
                 let named = placeholders::find_named_nodes(template.text, &roles, self.view);
                 effect.nodes.retain(|id| named.iter().any(|node| node.id == *id));
+                let filed = named.iter().filter(|node| self.progress.files.contains(&node.id));
+                if effect.kind == EffectKind::Restore {
+                    effect.files = filed.map(|node| placeholders::name_file(node, self.view)).collect();
+                }
                 if template.is_choice {
                     reason = describe_stakes(&named, self.finding, self.view);
                 }
@@ -311,22 +315,22 @@ impl<'a> StepList<'a> {
         self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
     }
 
-    /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down. A primary
-    /// that is started only if it has an AOF has all keys of its replicas.
+    /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down.
     fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
         let (view, progress) = (self.view, &self.progress);
         let is_returning = template.action.map(ActionEffect::from_name) == Some(ActionEffect::BringsBack);
         let primaries = progress.find_next_primaries(node, view);
         let is_harmless = |primary: &&Member| {
             let stays_down = matches!(template.endangers, Endangered::Nodes(_))
-                && primary.id != node.id
+                && !node.owns_slots()
                 && !progress.is_running(primary, view)
                 && view.find_presence(primary) == Presence::Stopped;
-            progress.holding.contains(&primary.id) || stays_down
+            let stays_owner =
+                primary.id == node.id && view.is_stopped(node) && view.followers(node.id).count() == 0;
+            progress.holding.contains(&primary.id) || stays_down || stays_owner
         };
         let has_missed_deletion = self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id);
-        template.action == Some("start_if_aof")
-            || (is_returning && !has_missed_deletion && primaries.iter().all(is_harmless))
+        is_returning && !has_missed_deletion && primaries.iter().all(is_harmless)
     }
 
     /// Ends the list with the steps that restore keys from the copies, unless the runbook has done that.

@@ -11,7 +11,7 @@ pub(super) mod persistence_failing;
 
 pub(super) use former_owner::slots_to_give_back;
 pub(super) use last_copies::newest::{
-    find_silent_copies, is_file_preferred, is_started_later, may_have_rdb_file,
+    Recovery, choose_recovery, find_failed_winner, find_persistence, is_started_later,
 };
 pub(super) use last_copies::{
     find_primary_with_loss, find_replicas_that_cannot_save, may_have_last_copy, needs_protection,

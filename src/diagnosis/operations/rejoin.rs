@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
+
 use super::holds::{SyncSettings, find_waiting_replicas, is_linked, may_lose_keys};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::shard::{is_better_copy, rank_replicas};
 
 /// The servers whose hold can concern this node: those of its shard, and the one that it copies, which may be in another shard or
 /// in no cluster.
@@ -43,6 +46,13 @@ pub fn list_endangered_nodes<'a>(view: &'a ClusterView, holders: &[Target]) -> V
     );
     let members = waiting.into_iter().filter_map(|id| view.member(id));
     members.filter(|node| may_lose_keys(view, node)).collect()
+}
+
+/// The same nodes, with the newest copy first. That is the copy of the `named` node, unless the offsets show a newer one.
+pub fn list_newest_first(view: &ClusterView, holders: &[Target], named: Option<NodeId>) -> Vec<NodeId> {
+    let nodes = rank_replicas(view, list_endangered_nodes(view, holders));
+    let is_behind = |node| nodes.iter().any(|other| is_better_copy(view, other, node));
+    nodes.iter().sorted_by_key(|it| Some(it.id) != named || is_behind(it)).map(|it| it.id).collect()
 }
 
 /// Why the holds of a shard have not protected a node that is back: only replicas have one, as after a failover.

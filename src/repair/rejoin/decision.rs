@@ -1,4 +1,4 @@
-//! Ends `rejoin --no-restore`: shows the person what a restore of the saved keys would do.
+//! Shows the person what a restore would do, for a file that `rejoin` does not restore.
 
 use std::path::Path;
 
@@ -24,7 +24,7 @@ pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64
         None => "The cluster may lack some".to_owned(),
     };
     session.print(format!(
-        "No key is restored. {lack}: those that it never got, and those that clients have deleted since. To add both kinds, run:"
+        "No key is restored from it. {lack}: those that it never got, and those that clients have deleted since. To add both kinds, run:"
     ));
     session.print(format!("  $ {}", session.write_call(&Operation::Restore(restore))));
 }

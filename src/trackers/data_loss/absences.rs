@@ -2,7 +2,7 @@
 //! writes that its *successor* never got, or if that successor has lost something since. The successor is the node that serves
 //! the shard now.
 //!
-//! A successor loses something in a flush, in a start without a complete AOF, or when slots leave it without a migration. Keys
+//! A successor loses something in a flush, in a start without a complete file, or when slots leave it without a migration. Keys
 //! that clients delete are no loss, so the numbers of keys of two nodes are never compared.
 
 mod dataset;
@@ -15,13 +15,14 @@ use super::client_writes::ClientWrites;
 use super::flushes::facts::Flushes;
 use super::last_writes::Replicated;
 use super::lost_keys::facts::{DataLoss, MovedLoss};
+use super::position::Position;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 use crate::shard::DELETING_COMMANDS;
-use dataset::Dataset;
+use dataset::{Dataset, Start};
 
 /// The commands that a source runs when slots leave it with their keys.
 pub const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "cluster|syncslots"];
@@ -50,26 +51,6 @@ pub(crate) struct LossFacts<'a> {
     pub(crate) flushes: &'a Flushes,
     pub(crate) replicated: &'a BTreeMap<NodeId, Replicated>,
     pub(crate) writes: &'a ClientWrites,
-}
-
-/// The place of a node in the replication stream of its shard.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Position {
-    at: MonotonicTime,
-    replid: String,
-    offset: u64,
-}
-
-impl Position {
-    fn from_member(member: &Member, at: MonotonicTime) -> Option<Self> {
-        let own = member.replication()?;
-        Some(Self { at, replid: own.replid.clone(), offset: own.offset? })
-    }
-
-    /// Whether a promoted node got the writes up to here; `None` if its replication ids do not show that.
-    fn was_reached_by(&self, promoted: &Member, writes: &ClientWrites) -> Option<bool> {
-        Some(promoted.measure_missing(&self.replid, writes.find_last_write(&self.replid, self.offset))? == 0)
-    }
 }
 
 /// An owner of slots at one of its replies.
@@ -135,7 +116,12 @@ impl AbsenceTracker {
             self.nodes.retain(|id, _| view.member(*id).is_some());
         }
         for member in &view.members {
-            self.nodes.entry(member.id).or_default().follow_process(member, facts, view.polled_at);
+            let node = self.nodes.entry(member.id).or_default();
+            if let Some(start) = node.follow_process(member, facts, view.polled_at)
+                && !self.is_complete(member, &start)
+            {
+                self.nodes.entry(member.id).or_default().since_applied.is_incomplete = true;
+            }
         }
         for event in facts.changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change
@@ -159,6 +145,15 @@ impl AbsenceTracker {
     /// Notes that the exporter was away for long, so that it may have missed a loss.
     pub(crate) fn mark_unobserved(&mut self) {
         self.nodes.values_mut().for_each(|node| node.since_applied.is_unobserved = true);
+    }
+
+    /// Whether a new process has all keys that any node had. A replica with a link can have later writes than the last poll.
+    fn is_complete(&self, member: &Member, start: &Start) -> bool {
+        let own = self.nodes.get(&member.id).filter(|node| node.owner == Some(member.id));
+        let Some(last) = own.and_then(|node| node.position.as_ref()) else { return start.has_all_keys };
+        let shard = self.nodes.values().filter(|node| node.owner == Some(member.id));
+        let linked = shard.filter_map(|node| node.position.as_ref()).filter(|it| it.at >= last.at);
+        start.has_all_keys || (linked.count() == 1 && (start.was_empty || last.is_in_file_of(member)))
     }
 
     fn add_failover(&mut self, old_id: NodeId, new: &Member, writes: &ClientWrites) {
@@ -259,20 +254,27 @@ impl AbsenceTracker {
 }
 
 impl NodeCopy {
-    fn follow_process(&mut self, member: &Member, facts: &LossFacts<'_>, now: MonotonicTime) {
+    /// Returns the start that this poll is the first to show.
+    fn follow_process(
+        &mut self,
+        member: &Member,
+        facts: &LossFacts<'_>,
+        now: MonotonicTime,
+    ) -> Option<Start> {
         let since = &mut self.since_applied;
         if let Some(replicated) = facts.replicated.get(&member.id) {
             since.was_replicated = *replicated != Replicated::Incompletely;
         }
-        if let Some(start) = self.dataset.update(member, now) {
+        let start = self.dataset.update(member, now);
+        if let Some(start) = &start {
             since.has_restarted = true;
-            since.is_incomplete |= !start.has_all_keys;
             self.lost_keys_at = self.lost_keys_at.max(start.unexplained_fall_at);
         }
         // The loser of a split brain is no voting primary, and accepts writes all the same.
         if member.owns_slots() && member.cluster_info().is_some_and(|info| info.state_ok) {
             (since.was_owner, since.was_replicated) = (true, false);
         }
+        start
     }
 
     fn follow_owner(&mut self, owner: &Member, now: MonotonicTime) {
@@ -296,7 +298,9 @@ impl NodeCopy {
     /// failure decide then.
     fn follow_own_writes(&mut self, member: &Member, successor: &Member, writes: &ClientWrites) {
         let since = &mut self.since_applied;
-        if since.was_owner && member.link().is_some() && successor.replication().is_some() {
+        // The winner of a split brain can fail before the loser has copied it.
+        let can_judge = successor.replication().is_some() || (successor.is_failed && !member.is_link_up());
+        if since.was_owner && member.link().is_some() && can_judge {
             let is_replicated = since.was_replicated && since.has_restarted;
             since.has_own_writes |= !is_replicated
                 && !successor.has_history_of(member)

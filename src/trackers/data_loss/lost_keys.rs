@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::position::Position;
 use crate::counters::Process;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -25,7 +26,7 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 use crate::previous_poll::PreviousPoll;
-use crate::shard::{DELETING_COMMANDS, is_loss, is_most_lost};
+use crate::shard::{SinceCopy, find_loss_proof, is_loss, is_most_lost};
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
 
 /// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
@@ -85,6 +86,8 @@ struct SlotOwner {
     total: u64,
     /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
     moved_in: i64,
+    #[serde(default)]
+    position: Option<Position>,
 }
 
 /// What held the keys.
@@ -189,6 +192,7 @@ impl DataLossTracker {
             replied_at: view.polled_at,
             moved_in: if open_loss.is_some() { moved_in } else { 0 },
             loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
+            position: Position::from_member(member, view.polled_at),
             keys,
             total,
         };
@@ -237,6 +241,13 @@ impl SlotOwner {
     ) -> Option<DataLoss> {
         let cause = match &self.holder {
             Holder::Process(before) if before.has_sent(snapshot) => return None,
+            // Clients have deleted the keys between its last reply and its save.
+            Holder::Process(_)
+                if snapshot.count_loaded_keys() > Some(0)
+                    && self.position.as_ref().is_some_and(|last| last.is_in_file_of(member)) =>
+            {
+                return None;
+            }
             Holder::Process(_) => LossCause::Restart,
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
@@ -253,17 +264,17 @@ impl SlotOwner {
 }
 
 /// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
-/// before, if no earlier poll shows it. If the primary has loaded an AOF, each deleting command since explains one missing key.
+/// before, if no earlier poll shows it. It counts only if the restart is proven to have lost them.
 fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<u64> {
     let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
         let snapshot = replica.snapshot.as_deref()?;
         let link = replica.link().filter(|link| !link.up && !replica.has_foreign_keys())?;
-        let is_restarted = link.down_seconds? >= uptime;
+        let since = SinceCopy { is_flushed: Some(false), ..SinceCopy::from_replies(primary, replica, None) };
+        let is_restarted = link.down_seconds? >= uptime && find_loss_proof(primary, since).is_some();
         is_restarted.then(|| KeyCounts::from_snapshot(snapshot)).flatten()
     });
-    let deleted = if primary.has_aof() { primary.count_calls(&DELETING_COMMANDS) } else { 0 };
-    keys.map(|keys| keys.remaining_after(0.0).saturating_sub(deleted)).max()
+    keys.map(|keys| keys.remaining_after(0.0)).max()
 }
 
 /// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then

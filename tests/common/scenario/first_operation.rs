@@ -13,9 +13,8 @@ use redis_cluster_exporter::operations::topology::assign::{self, Census};
 use redis_cluster_exporter::operations::topology::plan::{Decision, Stop};
 use redis_cluster_exporter::operations::topology::{close_slots, forget, meet, promote, resync, set};
 
-/// The actions after which the cluster is as before. After `start_if_aof`, the list goes on only if nothing was started.
-const LOOKS: [&str; 6] =
-    ["inspect", "find_volume", "copy_data_directory", "copy_rdb_file", "save_on_host", "start_if_aof"];
+/// The actions after which the cluster is as before.
+const LOOKS: [&str; 5] = ["inspect", "find_volume", "copy_data_directory", "copy_rdb_file", "save_on_host"];
 
 /// The words of commands that change more than a setting.
 const CHANGES: [&str; 5] = [" SHUTDOWN", " KILL", " CLUSTER RESET", " CLUSTER REPLICATE", " CLUSTER SETSLOT"];

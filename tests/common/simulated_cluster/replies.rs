@@ -188,6 +188,19 @@ impl Cluster {
         }
     }
 
+    /// The time since the last pong of a node. A link that broke within the last minute did so when its dead primary failed.
+    fn measure_silence(&self, name: &str, row: &Row) -> Duration {
+        if !matches!(self.nodes[name].process, Process::Silent(_)) || row.last_pong_ago.as_secs() != 1 {
+            return row.last_pong_ago;
+        }
+        let replicas = self.rows.iter().filter(|(_, row)| row.primary.as_deref() == Some(name));
+        let down = replicas.filter_map(|(replica, _)| match self.nodes[replica].link {
+            Link::Down { seconds: seconds @ 1..=60 } => Some(Duration::from_secs(seconds)),
+            _ => None,
+        });
+        down.min().unwrap_or(row.last_pong_ago)
+    }
+
     /// One line of CLUSTER NODES. For the replying node, `own` has its open slots.
     fn line(&self, name: &str, row: &Row, own: Option<&str>) -> String {
         let node = &self.nodes[name];
@@ -213,7 +226,7 @@ impl Cluster {
             row.primary.as_ref().map_or("-".to_owned(), |primary| self.nodes[primary].id.to_string());
         let ping = if row.link_up { 0 } else { self.at.0 / 1000 - 500 };
         let link = if row.link_up || own.is_some() { "connected" } else { "disconnected" };
-        let pong = self.at.0 / 1000 - row.last_pong_ago.as_millis() as u64;
+        let pong = self.at.0 / 1000 - self.measure_silence(name, row).as_millis() as u64;
         let mut line = format!(
             "{} {address}{hostname} {} {primary} {ping} {pong} {} {link}",
             node.id,

@@ -46,6 +46,13 @@ pub(super) fn with_keys(cluster: Cluster, names: &[&str], keys: u64) -> Cluster 
 
 /// A node that is a new process with so many keys.
 pub(super) fn restarted(cluster: Cluster, name: &str, keys: u64) -> Cluster {
+    // Fewer than a hundred keys stand for the writes since an empty start.
+    let (loaded, aof_bytes) = if keys < 100 { (0, "0") } else { (keys, "89") };
+    let cluster = cluster.info(name, "rdb_last_load_keys_loaded", &loaded.to_string()).info(
+        name,
+        "aof_base_size",
+        aof_bytes,
+    );
     with_keys(cluster, &[name], keys).info(name, "run_id", "restarted").info(name, "uptime_in_seconds", "2")
 }
 

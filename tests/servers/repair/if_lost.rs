@@ -1,6 +1,6 @@
-//! `restore --if-lost` restores nothing after deletes of clients, and otherwise states why it restores.
+//! `restore --if-lost` restores only after a proven loss, and states the proof or its lack.
 
-use super::harness::{Client, Operator, await_info, boot, count_keys, cut_link, write_keys};
+use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, cut_link, write_keys};
 use crate::common::real_servers::{Cluster, Standalone, await_that};
 
 fn delete_keys(node: &str, tag: &str, count: usize) {
@@ -47,14 +47,12 @@ fn each_loss_is_named_and_restored() {
     for source in ["keys", "-"] {
         for (commands, reason) in [
             (&["FLUSHALL"][..], "was flushed"),
-            (&["DEL {b}1", "CLUSTER DELSLOTS 3300", "CLUSTER ADDSLOTS 3300"], "slot 3300 is empty"),
-            (&["FLUSHALL", "CONFIG RESETSTAT"], "may have missed a flush"),
             (
                 &[
                     "CONFIG SET maxmemory-eviction-tenacity 100 maxmemory-policy allkeys-lru maxmemory 1",
                     "CONFIG SET maxmemory 0",
                 ],
-                "has evicted keys",
+                "has evicted most",
             ),
         ] {
             let call = format!("restore {source} {node} --if-lost --yes");
@@ -82,15 +80,54 @@ fn flush_that_the_saved_replica_has_missed_is_a_loss() {
 }
 
 #[test]
+fn restart_is_a_loss_only_without_the_files() {
+    skip_without_server!();
+    for (setting, files) in [("appendonly yes", "appendonlydir"), ("appendonly no", "dump.rdb")] {
+        let (cluster, operator) = (boot(Cluster::of(1, 0).conf(setting)), Operator::new());
+        let node = cluster.primary(0);
+        write_keys(&cluster, node, "b", "", 1000);
+        operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+        delete_keys(node, "b", 900);
+        Client::new(node).send("SAVE");
+        Fault::Killed.apply(&cluster, node).bring_back();
+        let call = format!("restore keys {node} --if-lost --yes");
+        operator.run(&call).expect(0, "To restore anyway, leave out --if-lost");
+        assert_eq!(count_keys(&cluster, node), 100);
+
+        let stopped = Fault::Killed.apply(&cluster, node);
+        std::fs::rename(cluster.file(node, files), cluster.file(node, "lost")).unwrap();
+        stopped.bring_back();
+        operator.run(&call).expect(0, "has started without keys");
+        assert_eq!(count_keys(&cluster, node), 1000);
+    }
+}
+
+#[test]
+fn slots_that_another_shard_has_taken_are_a_loss() {
+    skip_without_server!();
+    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
+    let (node, other) = (cluster.primary(0), cluster.primary(1));
+    write_keys(&cluster, node, "b", "", 100);
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+    let mut client = Client::new(other);
+    for command in ["MULTI", "CLUSTER DELSLOTS 3300", "CLUSTER ADDSLOTS 3300", "CLUSTER BUMPEPOCH", "EXEC"] {
+        client.send(command);
+    }
+    await_that("the former owner has deleted the keys", || count_keys(&cluster, node) == 0);
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "100 keys restored");
+}
+
+#[test]
 fn stream_fails_if_only_its_later_keys_show_a_loss() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let (cluster, operator) = (boot(Cluster::of(3, 1).node_timeout_ms(60_000)), Operator::new());
     let node = cluster.primary(0);
-    write_keys(&cluster, node, "b", "", 10_000);
+    await_info(&cluster, cluster.replica(0), "master_link_status", "up");
+    write_keys(&cluster, node, "b", "old", 3000);
+    Client::new(node).send("SAVE");
+    write_keys(&cluster, node, "b", "", 7000);
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
-    cluster.all(&["FLUSHALL"]);
-    write_keys(&cluster, node, "b", "new", 3000);
-    cluster.all(&["CONFIG", "RESETSTAT"]);
+    Fault::Killed.apply(&cluster, node).bring_back();
     operator
         .run_with_input(&format!("restore - {node} --if-lost --yes"), "keys")
         .expect(1, "again without --if-lost");
@@ -98,18 +135,17 @@ fn stream_fails_if_only_its_later_keys_show_a_loss() {
 }
 
 #[test]
-fn source_that_cannot_be_judged_is_restored_with_the_reason() {
+fn source_without_an_origin_is_restored_only_into_an_emptied_shard() {
     skip_without_server!();
-    let (cluster, server, operator) = (boot(Cluster::of(3, 0)), Standalone::start(), Operator::new());
+    let (cluster, server, operator) = (boot(Cluster::of(1, 0)), Standalone::start(), Operator::new());
+    let node = cluster.primary(0);
     Client::new(&server.address).send("MSET a 1 b 2");
-    operator.run(&format!("save {} mixed --yes", server.address)).expect(0, "Saved 2 keys");
-    for (source, reason) in [
-        (&*server.address, "because a server does not state"),
-        ("mixed", "because no single primary owns"),
-        (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp"), "does not state its origin"),
-    ] {
+    write_keys(&cluster, node, "b", "", 1);
+    for source in [&*server.address, concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp")] {
+        let call = format!("restore {source} {node} --if-lost --yes");
+        operator.run(&call).expect(0, "No key is restored");
         cluster.all(&["FLUSHALL"]);
-        operator.run(&format!("restore {source} {} --if-lost --yes", cluster.primary(0))).expect(0, reason);
-        assert!(count_keys(&cluster, cluster.primary(0)) > 0);
+        operator.run(&call).expect(0, "was flushed");
+        assert!(count_keys(&cluster, node) > 0);
     }
 }

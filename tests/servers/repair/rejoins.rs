@@ -127,3 +127,38 @@ fn rejoin_saves_the_replica_of_an_emptied_primary() {
     await_info(&cluster, replica, "master_link_status", "up");
     assert_eq!(count_keys(&cluster, primary), 100);
 }
+
+#[test]
+fn rejoin_leaves_the_name_of_a_file_to_its_node() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let broken = lose_primary(&cluster, Fault::Frozen);
+    operator.run(&format!("save {new} keys --yes")).expect(0, "Saved 120 keys");
+    let before = std::fs::read(operator.path("keys")).unwrap();
+    operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
+    broken.bring_back();
+    operator.run(&format!("rejoin {old} --file keys --no-restore --yes")).expect(0, "Saved them to keys-");
+    assert_eq!(std::fs::read(operator.path("keys")).unwrap(), before);
+}
+
+#[test]
+fn rejoin_restores_only_the_newest_of_two_copies() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(1, 2).node_timeout_ms(60_000));
+    let (primary, operator) = (cluster.primary(0), Operator::new());
+    let (older, newer) = (cluster.replica(0), cluster.replica(1));
+    write_keys(&cluster, primary, "b", "", 100);
+    await_that("the replica has the keys", || count_keys(&cluster, older) == 100);
+    cut_link(&cluster, older);
+    assert_eq!(cluster.cli(primary, &["DEL", "{b}1"]), "1");
+    await_that("the other replica has the deletion", || count_keys(&cluster, newer) == 99);
+    cut_link(&cluster, newer);
+    std::fs::remove_file(cluster.file(primary, "dump.rdb")).unwrap_or_default();
+    Fault::Killed.apply(&cluster, primary).bring_back();
+    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
+    cluster.all(&["CONFIG", "SET", "masterauth", ""]);
+    operator.run(&format!("rejoin {older} --yes")).expect(0, "99 keys restored");
+    assert_eq!(count_keys(&cluster, primary), 99);
+    assert_eq!(std::fs::read_dir(operator.path("")).unwrap().count(), 2, "each copy has a file");
+}

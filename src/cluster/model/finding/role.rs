@@ -51,20 +51,20 @@ pub const LOSER: &str = "LOSER";
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
 pub const LOST_KEYS: &str = "LOST_KEYS";
 
-/// The role of replicas whose keys seem to be older than the RDB file of their stopped primary, although that is not certain.
+/// The role of replicas whose keys may be newer or older than the RDB file of their stopped primary.
 pub const MAYBE_NEWER: &str = "MAYBE_NEWER";
-
-/// The role of replicas whose keys seem to be newer than the RDB file of their stopped primary, although that is not certain.
-pub const MAYBE_OLDER: &str = "MAYBE_OLDER";
 
 /// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
 pub const MISSED_DELETION: &str = "MISSED_DELETION";
 
-/// The role of nodes whose shard has lost its data. Their saved keys are restored without a decision.
+/// The role of nodes whose shard is proven to have lost its data. Their saved keys are restored without a decision.
 pub const MISSED_LOSS: &str = "MISSED_LOSS";
 
 /// The role of the node that a finding is about, by default the first of its subject.
 pub const NODE: &str = "NODE";
+
+/// The role of saved nodes whose shard has got all their writes. A restore would only bring back deleted keys.
+pub const NOT_RESTORED: &str = "NOT_RESTORED";
 
 /// The role of a fragmented node on which active defragmentation is turned off.
 pub const OFF: &str = "OFF";
@@ -152,9 +152,6 @@ pub const UNREAD: &str = "UNREAD";
 
 /// The role of nodes that may have keys that no other node has. A step that saves them precedes one that can delete them.
 pub const UNSAVED: &str = "UNSAVED";
-
-/// The role of a failed owner whose persistence settings were never seen, and that may have an AOF.
-pub const UNSEEN: &str = "UNSEEN";
 
 /// The role of nodes that are away, and whose return depends on other steps.
 pub const WAITING: &str = "WAITING";

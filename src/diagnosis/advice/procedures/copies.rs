@@ -8,6 +8,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, role, situation};
 use crate::shard::Presence::Silent;
+use crate::shard::rank_replicas;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let (mut running, mut away, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
@@ -39,7 +40,7 @@ pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
     call.name_nodes("AWAY").with_nodes(role::SILENT, call.nodes_that_are(&[Silent]))
 }
 
-/// The first argument are the primaries that get the keys. If it is the only one, they have lost their data, and get all copies.
+/// The first argument are the primaries that get the keys. If it is the only one, they have lost their data, and get the newest copy.
 /// Otherwise each copy is judged alone, and the second argument are the nodes that another list has saved.
 pub(super) fn restore(call: &Call<'_>) -> Finding {
     let (view, progress, is_loss_known) = (call.view, call.progress, call.arguments.len() == 1);
@@ -47,32 +48,48 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let find_all = |ids: &[NodeId]| ids.iter().filter_map(|id| view.member(*id)).collect_vec();
     // The copies in the list of a group belong to other shards.
     let takes_all = is_loss_known && call.finding.situation != situation::AWAY_TOGETHER;
-    let is_lost = |node: &Member| takes_all || call.has_role(node, role::MISSED_LOSS);
-    let (mut saved, mut options, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
-    for node in find_all(&progress.files).into_iter().chain(call.nodes(1)).filter(|_| target.is_some()) {
-        if is_lost(node)
-            || call.has_role(node, role::RESTORED_IF_LOST)
-            || progress.given_up.contains(&node.id)
-        {
-            saved.push(node);
-            options.push(if is_lost(node) { "" } else { "--if-lost" }.to_owned());
-        } else {
-            undecided.push(node);
-        }
-    }
-    let (lost, mut copied): (Vec<_>, Vec<_>) =
+    let is_lost = |node: &Member| {
+        takes_all || call.has_role(node, role::MISSED_LOSS) || progress.given_away.contains(&node.id)
+    };
+    let files = find_all(&progress.files).into_iter().chain(call.nodes(1)).filter(|_| target.is_some());
+    let (saved, mut undecided): (Vec<_>, Vec<_>) = files.partition(|node| {
+        is_lost(node) || call.has_role(node, role::RESTORED_IF_LOST) || progress.given_up.contains(&node.id)
+    });
+    let saved = keep_newest(view, &saved);
+    undecided.retain(|node| !call.has_role(node, role::NOT_RESTORED));
+    let unless_lost =
+        |text| saved.iter().map(|it| String::from(if is_lost(it) { "" } else { text })).collect();
+    // Keys in memory are newer than files, unless their node has lost the keys.
+    let mut in_memory = [&saved[..], &undecided].concat();
+    in_memory.retain(|node| !call.has_role(node, role::LOST_KEYS));
+    let (mut lost, mut copied): (Vec<_>, Vec<_>) =
         find_all(&progress.copied).into_iter().partition(|node| is_lost(node));
-    // The keys in memory are newer than those in the files, unless the node has lost them.
-    copied.retain(|node| !progress.files.contains(&node.id) || call.has_role(node, role::LOST_KEYS));
+    lost.retain(|node| {
+        !in_memory.iter().any(|it| is_lost(it) && (it.shard == node.shard || it.primary == Some(node.id)))
+    });
+    copied.retain(|node| {
+        !call.has_role(node, role::NOT_RESTORED) && in_memory.iter().all(|it| it.id != node.id)
+    });
     let needs_server = !lost.is_empty() || (is_loss_known && (!takes_all || progress.files.is_empty()));
     Finding::default()
         .with_nodes(role::TARGET, target)
+        .with_words("REMARK", unless_lost("changes nothing without a loss"))
+        .with_words("OPTIONS", unless_lost("--if-lost"))
         .with_nodes(role::SAVED, saved)
-        .with_words("OPTIONS", options)
         .with_nodes("RECEIVER", target.filter(|_| needs_server))
         .with_nodes("ENTRY", target.filter(|_| !copied.is_empty()))
         .with_nodes(role::UNDECIDED, undecided.iter().copied().chain(copied))
         .with_nodes("FILED", undecided)
+}
+
+/// Leaves out the replicas of which another replica of the same primary has a newer copy.
+fn keep_newest<'a>(view: &ClusterView, nodes: &[&'a Member]) -> Vec<&'a Member> {
+    let mut newest = nodes.to_vec();
+    newest.retain(|node| {
+        let same = nodes.iter().copied().filter(|it| it.primary == node.primary && it.link().is_some());
+        node.link().is_none() || rank_replicas(view, same).first().is_some_and(|best| best.id == node.id)
+    });
+    newest
 }
 
 /// The sentence with the known figures for the decision to restore the keys of these nodes; empty if there are none.

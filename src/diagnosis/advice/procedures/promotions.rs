@@ -5,7 +5,9 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, role};
 use crate::operations::topology::promote::Request;
 use crate::shard::Presence::{Connected, CutOff};
-use crate::shard::{Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, rank_replicas};
+use crate::shard::{
+    Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, find_root, rank_replicas,
+};
 
 /// What the steps for a dead host state, and those that leave out the election.
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
@@ -16,7 +18,8 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
     let view = call.view;
     let (mut primaries, mut options) = (Vec::new(), Vec::new());
     for replica in replicas {
-        let primary = call.nodes(1).first().copied().or_else(|| view.primary_of(replica));
+        let owner = find_root(view, replica).filter(|root| root.owns_slots());
+        let primary = call.nodes(1).first().copied().or(owner).or_else(|| view.primary_of(replica));
         let mut request =
             Request { min_keys: replica.count_shard_keys().filter(|keys| *keys == 0), ..stated };
         match primary.filter(|primary| primary.owns_slots()) {
@@ -61,19 +64,23 @@ pub(super) fn take_over(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
-/// The argument are the primaries that the next step starts, or the replicas that it promotes.
+/// The argument are the primaries that the next step starts.
 pub(super) fn compare_copies(call: &Call<'_>) -> Finding {
-    let (view, mut chosen) = (call.view, call.nodes(0));
-    let replicas = chosen.iter().flat_map(|primary| view.followers(primary.id));
-    let rivals = Vec::from_iter(replicas.filter(|replica| call.has_role(replica, role::MAYBE_NEWER)));
-    chosen.retain(|replica| call.has_role(replica, role::MAYBE_OLDER));
-    let requests = rivals.iter().map(|it| Request { skips_election: !can_elect(view, it), ..Request::PLAIN });
+    let view = call.view;
+    let replicas = call.nodes(0).into_iter().flat_map(|primary| view.followers(primary.id));
+    let best = Vec::from_iter(call.nodes(0).into_iter().filter_map(|it| find_best_replica(it, view)));
+    let read_offset = |node: &Member| Some(node.replication()?.offset?.to_string());
+    let (mut running, away): (Vec<_>, Vec<_>) =
+        replicas.filter(|it| call.has_role(it, role::MAYBE_NEWER)).partition(|it| read_offset(it).is_some());
+    running.retain(|it| best.iter().any(|best| best.id == it.id));
+    let request = Request { skips_election: !Votes::from_working(view).has_quorum(), ..Request::PLAIN };
     Finding::default()
-        .with_words("OPTIONS", requests.map(|request| request.to_flags().join(" ")).collect())
-        .with_nodes(role::STARTING, rivals.iter().filter_map(|replica| view.primary_of(replica)))
-        .with_nodes("RIVAL", rivals)
-        .with_nodes("REPLACED", chosen.iter().filter_map(|replica| view.primary_of(replica)))
-        .with_nodes(role::CHOSEN, chosen)
+        .with_word("OPTIONS", request.to_flags().join(" "))
+        .with_words("OFFSET", running.iter().copied().filter_map(read_offset).collect())
+        .with_nodes(role::STARTING, away.iter().filter_map(|replica| view.primary_of(replica)))
+        .with_nodes("RIVAL", away)
+        .with_nodes("STOPPED", running.iter().filter_map(|replica| view.primary_of(replica)))
+        .with_nodes(role::RUNNING, running)
 }
 
 pub(super) fn hand_over(call: &Call<'_>) -> Finding {

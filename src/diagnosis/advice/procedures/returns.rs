@@ -22,7 +22,9 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     };
     let is_started = call.nodes(0).iter().any(is_unchecked);
     let unchecked = call.view.members.iter().filter(|node| is_started && is_unchecked(node));
-    Finding::default().with_nodes(role::FAILING, nodes).with_nodes(role::UNCHECKED, unchecked)
+    let is_saved = |it| call.view.find_presence(it) == CutOff && !call.has_role(it, role::LOST_KEYS);
+    let roles = Finding::default().with_nodes(role::CUTOFF, nodes.iter().copied().filter(|it| is_saved(it)));
+    roles.with_nodes(role::FAILING, nodes).with_nodes(role::UNCHECKED, unchecked)
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Finding {

@@ -54,8 +54,9 @@ pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
     for (index, node) in call.nodes(1).into_iter().enumerate().filter(|_| !idle.is_empty()) {
         let primary = primaries.get(index).or(primaries.last()).copied();
         if call.has_role(node, role::MISSED_LOSS) && !call.progress.files.contains(&node.id) {
-            keepers.push(node);
-            emptied.extend(primary);
+            // The first node of a shard has its newest copy, and one rejoin saves all.
+            keepers.extend((keepers.is_empty() || primaries.len() > 1).then_some(node));
+            emptied.extend(primary.filter(|_| emptied.len() < keepers.len()));
         } else {
             rescued.push(node);
             holding.extend(primary);

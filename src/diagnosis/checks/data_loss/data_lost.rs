@@ -9,8 +9,9 @@
 //! A loss of keys is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
 
-use super::last_copies::find_emptied_primary;
+use super::last_copies::find_primary_with_loss;
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
+use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 use crate::shard::{Presence, is_most_lost, link_down_reason, rank_replicas};
 use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss};
@@ -48,7 +49,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
 fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
     let mut silent = context.view.members.iter().filter(|replica| !replica.is_up());
-    let primary = silent.find_map(|replica| find_emptied_primary(context, replica))?;
+    let primary = silent.find_map(|replica| find_primary_with_loss(context, replica))?;
     let state = if primary.keys() == Some(0) { "has no keys" } else { "may have lost keys in a restart" };
     Some(format!("{primary} {state}, and the exporter has not seen those of its replica, which is down"))
 }
@@ -243,6 +244,10 @@ fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Ve
             copies.push(member);
         }
     }
+    // Of the nodes that do not reply, one that may still run comes first, and then the one that left last.
+    copies.sort_by_key(|node| {
+        (context.view.is_stopped(node), seconds_since_last_reply(context, node.id).map(|age| age as u64))
+    });
     rank_replicas(context.view, copies)
 }
 

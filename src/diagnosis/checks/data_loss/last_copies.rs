@@ -1,8 +1,8 @@
 //! Which nodes may have keys that no other node has: writes that their successor never got, or keys that this successor has lost
 //! since. The steps save such a node, also if the exporter has not seen enough to tell.
 
+mod losses;
 pub(super) mod newest;
-mod replicas;
 mod restores;
 
 use crate::checks::failover::group_candidates;
@@ -10,20 +10,14 @@ use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
     failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
-use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
+use crate::checks::node_states::was_seen_until_failure;
 use crate::checks::prelude::*;
 use crate::model::finding::Placeholder;
 use crate::model::persistence::Persistence;
-use crate::shard::{
-    KeyShortage, Presence, find_key_shortage, find_winner, is_claimant, is_most_lost, is_spare_copy,
+use crate::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_spare_copy};
+use losses::{
+    find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, may_have_missed_deletion,
 };
-use replicas::{
-    find_serving_node, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
-    judge_running_replica, may_have_lost_slots,
-};
-
-/// Seconds by which one event must precede another, for their order to be certain.
-const CERTAIN_SECONDS: f64 = 60.0;
 
 /// What a node that is down saved to disk when it failed; `None` if that was not seen.
 pub(in crate::checks) fn persistence_at_failure(
@@ -73,11 +67,10 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     for &node in &nodes {
         let mut roles = cache.copy_roles.get_or_init(node.id, || list_roles(context, node));
         roles.extend(emptied.contains(&node.id).then_some(role::LOST_KEYS));
-        let follows_emptied = view.primary_of(node).is_some_and(|primary| emptied.contains(&primary.id));
-        roles.extend(follows_emptied.then_some(role::MISSED_LOSS));
         if roles.contains(&role::UNSAVED) || finding.nodes_with_role(role::UNSAVED).contains(&node.id) {
-            roles.extend(cache.unsaved_roles.get_or_init(node.id, || list_unsaved_roles(context, node)));
-            stakes.push(cache.stakes.get_or_init(node.id, || restores::describe_stakes(context, node)));
+            let (more, figures) = cache.saves.get_or_init(node.id, || judge_save(context, node));
+            roles.extend(more);
+            stakes.push(figures);
         }
         for role in roles.into_iter().sorted().dedup() {
             holders.entry(role).or_default().push(node);
@@ -98,24 +91,21 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     } else if !node.is_up() && may_have_full_disk(context, node) {
         roles.push(role::DOUBTFUL_DISK);
     }
-    let is_loser = is_claimant(view, node) && find_winner(view, node).is_some();
+    // The winner may be down, so that no split brain is reported.
+    let is_loser = node.is_up() && node.owns_slots() && find_winner(view, node).is_some();
     roles.extend((is_loser || may_have_last_copy(context, node)).then_some(role::UNSAVED));
     roles.extend(has_lost_keys(context, node).then_some(role::LOST_KEYS));
     roles.extend(restores::may_lose_slots_in_a_tie(view, node).then_some(role::RESTORED_IF_LOST));
     roles
 }
 
-/// The further roles of a node whose keys the steps save.
-fn list_unsaved_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
-    let has_missed_deletion = find_serving_node(context, node).is_some_and(Member::has_run_flush)
-        || has_missed_loss_of_slots(context, node)
-        || may_have_lost_slots(context, node);
+/// The further roles of a node whose keys the steps save, and the figures for their restore.
+fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
     let mut roles = vec![role::UNSAVED];
     roles.extend((judge_last_copy(context, node) == LastCopy::Unknown).then_some(role::SAVED_IN_DOUBT));
-    roles.extend(restores::has_missed_loss(context, node).then_some(role::MISSED_LOSS));
-    roles.extend(newest::outlives_primary(context, node).then_some(role::RESTORED_IF_LOST));
-    roles.extend(has_missed_deletion.then_some(role::MISSED_DELETION));
-    roles
+    roles.extend(restores::choose_role(context, node));
+    roles.extend(may_have_missed_deletion(context, node).then_some(role::MISSED_DELETION));
+    (roles, restores::describe_stakes(context, node))
 }
 
 /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
@@ -169,24 +159,25 @@ pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member
 
 /// Whether a node must not simply rejoin: there is evidence that it has such keys, or it is a former primary that may have some.
 pub(in crate::checks) fn needs_protection(context: &Context<'_>, node: &Member) -> bool {
-    match judge_last_copy(context, node) {
-        LastCopy::No => false,
-        LastCopy::Unknown => node.is_primary(),
-        LastCopy::Probable => true,
-    }
+    let copy = judge_last_copy(context, node);
+    copy == LastCopy::Probable || (copy == LastCopy::Unknown && node.is_primary())
 }
 
-/// The primary that must take the keys back from a replica. Fewer keys are no loss if clients have deleted them, and a restart is
-/// none if the primary has loaded keys from an AOF.
+/// The primary that is proven to have lost the keys of a replica, unless `data_lost` has the steps for that.
 pub(in crate::checks) fn find_primary_with_loss<'a>(
     context: &Context<'a>,
     replica: &Member,
 ) -> Option<&'a Member> {
-    find_emptied_primary(context, replica).filter(|primary| match judge_last_copy(context, replica) {
-        LastCopy::No => false,
-        LastCopy::Unknown => !primary.has_aof() || primary.keys() == Some(0),
-        LastCopy::Probable => true,
-    })
+    let primary = context.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
+    let may_have_them = match replica.keys() {
+        Some(_) => find_key_shortage(primary, replica) == Some(KeyShortage::Emptied),
+        None => {
+            last_keys(context, replica.id) == NeverSeen
+                && !context.history.data_losses.contains_key(&primary.id)
+        }
+    };
+    (may_have_them && may_have_last_copy(context, replica) && losses::prove_loss(context, replica).is_some())
+        .then_some(primary)
 }
 
 fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
@@ -209,7 +200,7 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
     }
     match view.primary_of(node).and_then(|_| find_serving_node(context, node)) {
         None => judge_failed_primary(context, node),
-        Some(primary) if primary.is_up() => judge_failed_replica(context, node, primary),
+        Some(primary) if primary.is_up() => judge_replica(context, node, primary),
         Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),
     }
 }
@@ -227,7 +218,8 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
             persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
                 || has_seen_evidence(context, node)
         }
-        Some(primary) => return judge_running_replica(context, node, primary),
+        Some(primary) if primary.is_up() => return judge_replica(context, node, primary),
+        Some(_) => true,
         // Its replica can be elected at any moment.
         None => {
             node.flagged_by > 0
@@ -245,44 +237,7 @@ fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable
         }
-        // No replica has taken over, so its slots were given away.
-        _ if primary.config_epoch > 0
-            && !primary.owns_slots()
-            && context.view.find_successor(primary).is_none() =>
-        {
-            LastCopy::Probable
-        }
+        _ if losses::prove_loss(context, primary).is_some() => LastCopy::Probable,
         _ => LastCopy::Unknown,
     }
-}
-
-/// The primary of a replica, if it has lost most of the keys that the replica has. If the replica is down and was never seen,
-/// a start of the primary without keys is enough, because the keys that it has now may all be new.
-pub(in crate::checks) fn find_emptied_primary<'a>(
-    context: &Context<'a>,
-    replica: &Member,
-) -> Option<&'a Member> {
-    let primary = context.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
-    let own_keys = primary.keys()?;
-    let loaded = primary.snapshot_with_info().and_then(NodeSnapshot::count_loaded_keys).unwrap_or(0);
-    let is_emptied = match replica.keys() {
-        // Clients have deleted the keys that it has loaded.
-        Some(keys)
-            if !is_most_lost(keys, loaded) && !primary.has_run_flush() && !primary.has_foreign_keys() =>
-        {
-            false
-        }
-        Some(_) => find_key_shortage(primary, replica) == Some(KeyShortage::Emptied),
-        None if last_keys(context, replica.id) != NeverSeen || !may_have_last_copy(context, replica) => false,
-        None if context.history.data_losses.contains_key(&primary.id) => false,
-        None if own_keys == 0 => {
-            primary.has_run_flush() || has_started_since(context, primary, replica, CERTAIN_SECONDS)
-        }
-        None => {
-            loaded == 0
-                && seconds_since_last_reply(context, replica.id).is_some()
-                && has_started_since(context, primary, replica, 1.0)
-        }
-    };
-    is_emptied.then_some(primary)
 }

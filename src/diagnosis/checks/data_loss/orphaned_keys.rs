@@ -11,9 +11,11 @@
 mod kept_by_replica;
 
 use super::former_owner::slots_to_give_back;
+use crate::checks::framework::remembered::has_kept_keys;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::errors::CommandError;
+use crate::shard::has_orphans_from_file;
 use crate::trackers::data_loss::OrphanedKeys;
 
 pub static CHECK: Check = check! {
@@ -115,6 +117,10 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_evidence("slots_have_owner", true);
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));
+    }
+    // Servers that hide such keys also delete them when they load a file.
+    if has_orphans_from_file(member) && !found_in.is_empty() && !has_kept_keys(context, member.id) {
+        return Some(finding.in_situation("keys_from_a_file"));
     }
     if found_in.is_empty() {
         return Some(finding.in_situation("server_hides_the_keys"));

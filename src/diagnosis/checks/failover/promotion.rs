@@ -1,6 +1,6 @@
 //! The replicas that a finding offers in place of a primary. `shard` judges and ranks them; here the history is added.
 
-use crate::checks::node_states::{seconds_since_last_pong, seconds_since_last_reply};
+use crate::checks::node_states::seconds_since_any_pong;
 use crate::checks::prelude::*;
 use crate::model::server_version::ServerVersion;
 use crate::shard::{
@@ -8,8 +8,8 @@ use crate::shard::{
     is_better_copy, rank_for_handover, rank_replicas,
 };
 
-/// How long the link of a replica may have been down before its primary failed, in seconds, for its keys to count as current.
-const MAX_MISSED_WRITES: f64 = 60.0;
+/// Seconds by which the last pongs of two nodes differ although both failed together.
+const PONG_SPREAD: f64 = 5.0;
 
 /// The replicas of a failed primary that reply and could be promoted. Promoting one without keys would lose those of its
 /// primary: these are left out.
@@ -98,19 +98,15 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
     replying.filter(|member| member.count_shard_keys() > Some(0)).collect()
 }
 
-/// Whether a replica had no link to its primary for some time before that failed, or has been started or demoted since.
-pub(in crate::checks) fn has_missed_writes(
-    context: &Context<'_>,
-    replica: &Member,
-    primary: &Member,
-) -> bool {
-    let Some(link) = replica.link() else { return false };
-    let Some(down) = link.down_seconds else { return link.has_never_been_up };
-    let since_failure = match primary.is_up() {
-        true => seconds_since_last_pong(context, primary.id, NodeRow::is_flagged),
-        false => seconds_since_last_reply(context, primary.id),
-    };
-    since_failure.is_some_and(|since| down as f64 - since > MAX_MISSED_WRITES)
+/// Whether a replica was away before its primary failed, or has been stopped, started or demoted since.
+pub(in crate::checks) fn has_missed_writes(context: &Context<'_>, node: &Member, primary: &Member) -> bool {
+    // A replica that is cut off still reports its link as up.
+    let silent = seconds_since_any_pong(context, node.id).filter(|_| node.flagged_by > 0).unwrap_or(0.0);
+    let away = silent.max(node.link().and_then(|link| link.down_seconds).unwrap_or(0) as f64);
+    node.is_loading()
+        || context.view.is_stopped(node)
+        || node.link().is_some_and(|link| link.has_never_been_up)
+        || seconds_since_any_pong(context, primary.id).is_some_and(|failed| away > failed + PONG_SPREAD)
 }
 
 /// The versions of a replica and its primary, if the replica may be unable to load the data: it is older, or another product.

@@ -16,11 +16,10 @@ pub(in crate::checks) struct PollCache {
     /// The number of nodes with `tls-cluster yes`, and of all that report the setting.
     pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
     pub(in crate::checks) last_copies: ByNode<LastCopy>,
-    /// The roles that the keys of a node give it in every finding, and those that it also has where the steps save it.
+    /// The roles that the keys of a node give it in every finding.
     pub(in crate::checks) copy_roles: ByNode<Vec<&'static str>>,
-    pub(in crate::checks) unsaved_roles: ByNode<Vec<&'static str>>,
-    /// What a restore of the keys of a node gains and brings back.
-    pub(in crate::checks) stakes: ByNode<String>,
+    /// Its further roles where the steps save it, and what a restore gains and brings back.
+    pub(in crate::checks) saves: ByNode<(Vec<&'static str>, String)>,
     /// A connected replica that its primary does not need.
     pub(in crate::checks) spare_replica: OnceCell<Option<NodeId>>,
     /// Seconds since any peer has received a pong, ascending by id.

@@ -14,6 +14,26 @@ pub(in crate::checks) struct SettingChange<'a> {
 }
 
 impl SettingChange<'_> {
+    /// The comment of its command: what this change can do to clients, and whether the reader must choose the value.
+    fn write_remark(&self) -> String {
+        let now = read_setting(self.node, self.setting).and_then(|value| value.parse::<u64>().ok());
+        // In these settings, 0 turns the limit off.
+        let is_relaxed = self.value.parse().is_ok_and(|new| new == 0 || (1..new).contains(&now.unwrap_or(0)));
+        let caution = match self.setting {
+            "min-replicas-to-write" if self.value != "0" => "a primary with fewer replicas refuses writes",
+            _ if is_relaxed => "",
+            "maxmemory" => "a lower maxmemory evicts keys or refuses writes",
+            "maxmemory-policy" => "a full node then evicts other keys, or refuses writes",
+            "maxclients" => "a lower limit can refuse new clients",
+            "client-output-buffer-limit" => "a lower limit can close the connections of slow readers",
+            "client-query-buffer-limit" | "proto-max-bulk-len" => "a lower limit can refuse large requests",
+            "maxmemory-clients" | "timeout" => "a lower limit can close connections",
+            _ => "",
+        };
+        let choice = (self.value == "VALUE").then(|| "put the right value in place of VALUE".to_owned());
+        (!caution.is_empty()).then(|| format!("Caution: {caution}")).into_iter().chain(choice).join("; ")
+    }
+
     /// Whether the node is known to have the new value.
     fn is_made(&self) -> bool {
         read_setting(self.node, self.setting).is_some_and(|value| quote_for_shell(value) == self.value)
@@ -67,6 +87,7 @@ pub(in crate::checks) fn with_changes(finding: Finding, changes: &[SettingChange
         .with_nodes("CHANGE", needed.iter().map(|change| change.node))
         .with_words("SETTING", needed.iter().map(|change| change.setting.to_owned()).collect())
         .with_words("VALUE", needed.iter().map(|change| change.value.clone()).collect())
+        .with_words("REMARK", needed.iter().map(|change| change.write_remark()).collect())
         .with_nodes("CHANGED", list_nodes(&needed))
         .with_nodes("UNCHANGED", list_nodes(if needed.is_empty() { &made[..] } else { &[] }))
 }

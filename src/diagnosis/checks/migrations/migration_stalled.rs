@@ -26,6 +26,7 @@ use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 use crate::model::migration::MigrationMechanism;
+use crate::shard::has_orphans_from_file;
 
 pub static CHECK: Check = check! {
     code: "migration_stalled",
@@ -147,6 +148,12 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         .with_optional_evidence("keys_at_target", at_target.map(Count));
     if open.is_empty() {
         return atomic::add_remedy(context, ends, stalled, finding);
+    }
+    let restarted = ends.1.and_then(|id| context.view.member(id)).filter(|it| has_orphans_from_file(it));
+    if let Some(target) =
+        restarted.filter(|it| at_target != Some(0) && setslot::is_open_only_on(context.view, it, &open))
+    {
+        return setslot::describe_orphans(context.view, target, &open, finding);
     }
     let finding = failed_migrate::add_failed_calls(context, ends, finding);
     let finding = setslot::add_remedy(context, ends, &open, finding).with_impact(measure_impact(

@@ -23,7 +23,8 @@ pub(in crate::checks) fn seconds_since_last_pong(
     seconds_since_pong_to(context, id, viewers.map(|(viewer, _)| viewer))
 }
 
-fn seconds_since_any_pong(context: &Context<'_>, id: NodeId) -> Option<f64> {
+/// The same for all peers.
+pub(in crate::checks) fn seconds_since_any_pong(context: &Context<'_>, id: NodeId) -> Option<f64> {
     let ages = context.cache.pong_ages.get_or_init(|| list_pong_ages(context));
     ages[ages.binary_search_by_key(&id, |(id, _)| *id).ok()?].1
 }

@@ -8,11 +8,10 @@
 
 use super::bus_links::find_unannounced_bus_port;
 use crate::checks::addresses::find_outdated_addresses;
-use crate::checks::data_loss::{find_silent_copies, is_file_preferred, persistence_at_failure};
+use crate::checks::data_loss::{Recovery, choose_recovery};
 use crate::checks::failover::group_candidates;
 use crate::checks::prelude::*;
-use crate::model::persistence::Persistence;
-use crate::shard::{Presence, Votes};
+use crate::shard::{Presence, Votes, find_root};
 
 /// The role of the voting primaries that are down while the quorum is lost.
 const DOWN: &str = "DOWN";
@@ -119,35 +118,21 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     add_recovery(context, finding, &down)
 }
 
-/// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed. Of the stopped ones, only one that
-/// is known to write an AOF has all of its keys on disk. Any other may come back empty or with old keys, and its replicas would
-/// copy that: so a replica with newer keys takes over first.
+/// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed.
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
     let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
         down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
     let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
     for primary in stopped {
-        // Another server has its address, so its files are probably gone.
-        let has_files = primary.has_its_address();
-        if has_files && persistence_at_failure(context, primary) == Some(Persistence::EveryWrite) {
-            to_start.push(primary);
-            continue;
-        }
-        let replicas = group_candidates(context, primary);
-        let cut_off = replicas.without_votes.iter().filter(|replica| replica.count_shard_keys() > Some(0));
-        let best = replicas
-            .with_keys
-            .iter()
-            .chain(cut_off)
-            .chain(&replicas.with_old_keys)
-            .find(|replica| !is_file_preferred(context, primary, replica));
-        match (best, find_silent_copies(context, primary).first()) {
-            (Some(replica), _) => to_promote.push(*replica),
-            (None, Some(replica)) if has_files => to_bring_back.push(*replica),
-            (None, _) => to_start.extend(has_files.then_some(primary)),
+        match choose_recovery(context, primary) {
+            Recovery::Promote(replica) => to_promote.push(replica),
+            // Another server has its address, so its files are probably gone.
+            _ if !primary.has_its_address() => {}
+            Recovery::BringBack(replicas) => to_bring_back.extend(replicas.first().copied()),
+            Recovery::Start => to_start.push(primary),
         }
     }
-    let replaced = to_promote.iter().filter_map(|replica| context.view.primary_of(replica));
+    let replaced = to_promote.iter().filter_map(|replica| find_root(context.view, replica));
     let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
     finding
         .with_nodes(DOWN, down.iter().copied())

@@ -5,6 +5,7 @@
 //! map still differs after the hold, a node is cut off, DELSLOTS ran on some nodes only, or epochs are equal. Only the owners
 //! of slots are compared, nothing else in the node tables.
 
+use crate::checks::data_loss::find_failed_winner;
 use crate::checks::impact::measure_impact;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
@@ -108,6 +109,7 @@ fn build_finding(
     let finding = Finding::new(Subject::slots(slots.clone(), &deviating), summary)
         .in_situation(situation)
         .with_nodes("DEVIATING", deviating.iter().copied())
+        .with_nodes(role::WINNER, deviating.iter().find_map(|node| find_failed_winner(context, node)))
         .with_nodes("REPLYING", owners.iter().copied().filter(|owner| owner.is_up()))
         .with_nodes(role::OWNER, owners)
         .with_impact(measure_impact(context, Effect::Redirected, &slots))

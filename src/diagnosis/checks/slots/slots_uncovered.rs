@@ -8,7 +8,6 @@
 
 mod cluster_dissolved;
 mod full_coverage;
-mod left_behind;
 mod owner_forgotten;
 mod owner_gone;
 mod remedy;
@@ -25,7 +24,7 @@ use crate::model::errors::ErrorCause;
 use crate::model::event_log::restart::RestartSign;
 use crate::model::formats::format_percent;
 use crate::model::impact::Effect;
-use crate::shard::{describe_outdated_epoch, failover_candidates};
+use crate::shard::{describe_outdated_epoch, failover_candidates, find_winner};
 
 pub static CHECK: Check = check! {
     code: "slots_uncovered",
@@ -60,14 +59,13 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
         situation::REPLICA_HAS_OLD_KEYS | situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => {
             let mut replicas =
                 finding.nodes_with_role(role::SILENT).iter().filter_map(|id| away.view.member(*id));
-            finding.nodes_with_role(role::UNSEEN).is_empty()
-                && replicas.all(|replica| away.view.is_stopped(replica))
+            replicas.all(|replica| away.view.is_stopped(replica))
         }
         situation::REPLICA_HAS_THE_KEYS
         | situation::OWNER_HAS_THE_KEYS
         | situation::ONLY_A_BACKUP_HAS_THE_KEYS
         | situation::OWNER_IS_CUT_OFF
-        | situation::OWNER_DOES_NOT_REPLY => true,
+        | situation::OWNER_DOES_NOT_REPLY => finding.nodes_with_role(role::WINNER).is_empty(),
         _ => false,
     };
     has_common_steps && away.has_role(finding, role::OWNER)
@@ -238,9 +236,11 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
         _ if !context.view.facts.has_gossip => "has not replied to two polls",
         _ => "is down",
     };
-    if let Some(heir) = left_behind::find_heir(context, owner) {
-        let which = if heir.is_certain { "its former replica" } else { "probably its former replica" };
-        return format!("{state}, and {}, {which}, has taken over only its other slots", heir.member);
+    if let Some(heir) = remedy::find_heir(context.view, owner) {
+        return format!("{state}, and {heir}, its former replica, has taken over only its other slots");
+    }
+    if let Some(winner) = find_winner(context.view, owner).filter(|it| owner.is_up() && !it.is_up()) {
+        return format!("{state}, and {winner}, which has replaced it, does not reply");
     }
     let replicas = context.view.followers(owner.id).collect_vec();
     let outdated =

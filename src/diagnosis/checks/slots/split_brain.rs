@@ -12,7 +12,7 @@ use crate::checks::impact::measure_impact;
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
-use crate::shard::{Votes, is_most_lost};
+use crate::shard::{SinceCopy, Votes, find_loss_proof};
 
 pub static CHECK: Check = check! {
     code: "split_brain",
@@ -97,9 +97,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         .with_map("claimants", [winner, loser].map(|node| (node, describe_claimant(context, node))));
     let is_demoted = is_demoted(context, loser);
     // It was restarted without its keys, and has taken some writes since.
-    let is_emptied = lost.is_none()
-        && is_demoted
-        && winner.keys().zip(loser_keys).is_some_and(|(had, has)| is_most_lost(had, has));
+    let is_emptied = find_loss_proof(loser, SinceCopy::from_replies(loser, winner, None)).is_some();
     // With equal epochs, the ids decide which of them takes a higher one.
     let endangered = [loser].into_iter().chain((winner.config_epoch == loser.config_epoch).then_some(winner));
     finding
@@ -109,7 +107,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         .with_nodes(role::ENDANGERED, endangered)
         .with_nodes(role::DEMOTED, is_demoted.then_some(loser))
         .with_nodes("KEEPING", (!is_demoted).then_some(loser))
-        .with_nodes(role::LOST_KEYS, is_emptied.then_some(loser))
+        .with_nodes(role::LOST_KEYS, (is_demoted && is_emptied).then_some(loser))
         .with_nodes(role::WINNER, [winner])
         .guarding_last_copy()
 }

@@ -29,7 +29,7 @@ pub struct Restore {
     /// Address of any node of the cluster
     #[arg(value_parser = parse_node)]
     pub seed: String,
-    /// Restore nothing if the cluster has got all writes before the save, and has lost neither slots nor its dataset since
+    /// Restore only if the servers prove a loss since the save, such as a flush or a start without keys
     #[arg(long)]
     pub if_lost: bool,
 }

@@ -23,7 +23,8 @@ pub(super) struct Counters {
     /// All its commands. A lower number later shows a `CONFIG RESETSTAT`.
     pub(super) commands: u64,
     pub(super) flushes: u64,
-    pub(super) assignments: u64,
+    /// Version 0.8.0 reads it.
+    assignments: u64,
     pub(super) evictions: u64,
     /// The keys that it has loaded at its start, or in its last full sync.
     pub(super) loaded_keys: u64,

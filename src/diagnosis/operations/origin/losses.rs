@@ -1,59 +1,45 @@
-//! Whether a shard may have lost keys since a save. Missing keys alone do not show that, because clients delete keys.
-
-use itertools::Itertools;
+//! What has happened to a shard since a save.
 
 use super::Origin;
 use super::counters::Counters;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::info::Info;
-use crate::model::slots::SlotSet;
 use crate::model::time::WallTime;
-use crate::shard::is_most_lost;
+use crate::shard::{LossProof, SinceCopy, has_imported_keys, has_more_flushes, is_most_lost};
 
 impl Origin {
-    /// The primary that has got the saved keys in these slots, and has kept its dataset. The error states why there is none.
-    pub fn find_successor<'a>(
-        &self,
-        view: &'a ClusterView,
-        slots: &SlotSet,
-        keys: u64,
-    ) -> Result<&'a Member, String> {
-        let owner = view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).exactly_one().ok();
-        let Some(owner) = owner.filter(|owner| slots.is_subset(&owner.slots)) else {
-            return Err("no single primary owns the saved slots".to_owned());
-        };
-        let info = owner.info().ok_or_else(|| format!("{owner} does not reply"))?;
-        if !self.is_in_history_of(info) {
-            return Err(format!("the replication history of {owner} does not include the save"));
+    /// What the replies show about a primary that owns slots of the saved `keys` now.
+    pub fn observe(&self, view: &ClusterView, owner: &Member, keys: u64, now: WallTime) -> SinceCopy {
+        let read_uptime =
+            |node: &Member| node.info().and_then(|it| it.unsigned("uptime_in_seconds")).unwrap_or(0);
+        let uptime = read_uptime(owner);
+        let is_known = Counters::from_member(owner).is_some_and(|now| self.find_counters(&now).is_some());
+        let has_restarted = !is_known && uptime as f64 <= now.seconds_since(self.saved_at()) + 1.0;
+        let missing_bytes = owner.measure_missing(&self.replid, self.offset);
+        let is_flushed = (is_known || has_restarted).then(|| self.measure_growth(owner, |it| it.flushes) > 0);
+        let mut since =
+            SinceCopy { keys: Some(keys), missing_bytes, is_flushed, has_restarted, watched: None };
+        // The primary can have lost the keys before a replica without a link was saved.
+        for replica in view.followers(owner.id).filter(|_| !is_known) {
+            let Some(before) = Counters::from_member(replica).and_then(|now| self.find_counters(&now)) else {
+                continue;
+            };
+            let has_run_flush = (self.measure_growth(replica, |it| it.flushes) > 0).then_some(true);
+            since.is_flushed =
+                since.is_flushed.or(has_run_flush).or(has_more_flushes(owner, replica, before.flushes));
+            since.has_restarted |= missing_bytes.is_none() && uptime < read_uptime(replica);
         }
-        let now =
-            Counters::from_member(owner).ok_or_else(|| format!("{owner} does not report its flushes"))?;
-        let before = self.find_counters(&now);
-        let is_reset = before.is_some_and(|before| now.commands < before.commands);
-        if self.has_grown(view, owner, |counters| counters.flushes, 0) {
-            return Err(format!("{owner} was flushed"));
+        let slots = self.list_slots();
+        let is_other_shard = !owner.slots.is_disjoint(&slots) && !owner.slots.is_subset(&slots);
+        let has_migrated = has_imported_keys(owner) || owner.count_calls(&["migrate"]) > 0;
+        if is_other_shard && missing_bytes.is_none() && !since.has_restarted && !has_migrated {
+            since.watched = Some(LossProof::TakenSlots);
         }
-        if !is_most_lost(keys, owner.keys().unwrap_or(0)) {
-            return Ok(owner);
+        let left = keys.saturating_sub(self.measure_growth(owner, |it| it.evictions));
+        if is_known && is_most_lost(keys, left.max(owner.keys().unwrap_or(0))) {
+            since.watched = Some(LossProof::Evictions);
         }
-        if self.has_grown(view, owner, |counters| counters.evictions, 0) {
-            return Err(format!("{owner} has evicted keys, and has fewer than half as many as were saved"));
-        }
-        // A primary gets a new replication id when it is started or promoted.
-        if is_reset || (before.is_none() && info.text("master_replid") != Some(&self.replid)) {
-            return Err(format!(
-                "{owner} has fewer than half as many keys as were saved, and its counters may have missed a flush"
-            ));
-        }
-        Ok(owner)
-    }
-
-    /// Whether the shard of this primary may have got a slot since the save. A slot that leaves and returns loses its keys.
-    pub fn may_have_got_slots(&self, view: &ClusterView, owner: &Member, now: WallTime) -> bool {
-        let uptime = owner.info().and_then(|info| info.unsigned("uptime_in_seconds")).unwrap_or(0);
-        // A process that is older than the save has got its first slots with one command.
-        let is_older = (uptime + 1) as f64 >= now.seconds_since(self.saved_at());
-        self.has_grown(view, owner, |counters| counters.assignments, u64::from(is_older))
+        since
     }
 
     /// Whether a server has replaced the saved keys by those of another history, so that the file may have their only copy.
@@ -74,28 +60,11 @@ impl Origin {
         self.find_counters(&now).is_some_and(|before| before.loaded_keys != now.loaded_keys)
     }
 
-    /// Whether a counter has grown in the shard of this primary. `assumed` is its earlier value there if the file lacks it.
-    fn has_grown(
-        &self,
-        view: &ClusterView,
-        owner: &Member,
-        read: fn(&Counters) -> u64,
-        assumed: u64,
-    ) -> bool {
-        for member in view.followers(owner.id).chain([owner]) {
-            let Some(now) = Counters::from_member(member) else { continue };
-            let has_grown = match self.find_counters(&now) {
-                Some(before) if before.commands <= now.commands && read(before) <= read(&now) => {
-                    read(&now) > read(before)
-                }
-                Some(_) => read(&now) > 0,
-                None => member.id == owner.id && read(&now) > assumed,
-            };
-            if has_grown {
-                return true;
-            }
-        }
-        false
+    /// By how much a counter of a node has grown since the save, or since it began.
+    fn measure_growth(&self, node: &Member, read: fn(&Counters) -> u64) -> u64 {
+        let Some(now) = Counters::from_member(node) else { return 0 };
+        let before = self.find_counters(&now).filter(|before| before.commands <= now.commands);
+        before.and_then(|before| read(&now).checked_sub(read(before))).unwrap_or(read(&now))
     }
 
     fn find_counters(&self, now: &Counters) -> Option<&Counters> {

@@ -10,7 +10,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::plural::format_count;
 use crate::model::slots::SlotSet;
 use crate::operations::room::Overflow;
-use crate::shard::{MemoryUse, Presence, is_serving};
+use crate::shard::{MemoryUse, Presence, has_orphans_from_file, is_serving};
 
 /// The timeout of `MIGRATE`. The owner is blocked while it waits for the target, and must not be flagged as failed in that time.
 pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
@@ -117,7 +117,12 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     }
     let open = moving.union(&arrived);
     let summary = format!("{target} gets {} ({open}) from {owner}.", format_count(open.len(), "slot"));
-    Ok(Plan::new(summary, commands, moving))
+    let mut plan = Plan::new(summary, commands, moving);
+    if has_orphans_from_file(target) && list_marks(owner).next().is_none() {
+        plan.cautions
+            .push(format!("If {target} has loaded an old file, keys that clients have deleted come back."));
+    }
+    Ok(plan)
 }
 
 /// The commands that remove the marks of other primaries. A source that was replaced can return with its marks, and without keys.
@@ -182,7 +187,11 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
         let is_importing = list_marks(node).any(|mark| foreign.contains(mark.slot));
         let is_named = list_marks(owner).any(|mark| mark.peer == node.id && foreign.contains(mark.slot));
         let Some(places) = census.get(&node.id).filter(|_| is_importing || is_named) else { continue };
-        if !places.slots.is_disjoint(&foreign) || (places.hidden > 0 && !is_importing) {
+        if !is_named && has_orphans_from_file(node) {
+            cautions.push(format!(
+                "{node} keeps the keys of its file in these slots, where no client finds them."
+            ));
+        } else if !places.slots.is_disjoint(&foreign) || (places.hidden > 0 && !is_importing) {
             let from = view.owners().find(|it| !it.slots.is_disjoint(&foreign)).unwrap_or(owner);
             return Err(Stop::Refuse(format!(
                 "{node} has keys of the open slots, which clients would not find. Run `repair close-slots {from} {node}`."

@@ -248,7 +248,7 @@ fn require_handover(node: &Member, primary: &Member, request: &Request) -> Resul
         )
     } else if find_key_shortage(primary, node) == Some(KeyShortage::Emptied) {
         format!(
-            "The primary runs with few keys: {counts}. Add --primary-is-emptied now, before the replica copies it."
+            "The primary runs with few keys: {counts}. Add --primary-is-emptied now, unless clients have deleted the keys."
         )
     } else if request.is_blocked {
         format!("{primary} is not blocked, so it is not replaced.")

@@ -23,6 +23,8 @@ pub(super) struct Dataset {
 pub(super) struct Start {
     /// Whether it has loaded an AOF with all writes of the previous process.
     pub(super) has_all_keys: bool,
+    /// Whether the previous process had no keys to lose.
+    pub(super) was_empty: bool,
     /// A fall in the keys of the previous process, whose commands can no longer be read.
     pub(super) unexplained_fall_at: Option<MonotonicTime>,
 }
@@ -35,6 +37,7 @@ impl Dataset {
         let process = self.process.get_or_insert_with(|| Process::from_snapshot(snapshot));
         let start = (!process.follow(snapshot)).then(|| Start {
             has_all_keys: self.has_aof && member.has_aof() && !self.is_shortened(member, keys_without_ttl),
+            was_empty: self.keys == 0,
             unexplained_fall_at: self.unexplained_fall_at.take(),
         });
         if snapshot.command_stats_at == Some(snapshot.queried_at) {

@@ -127,5 +127,6 @@ fn newcomer_is_not_ready_and_does_not_show_that_a_smaller_primary_has_lost_keys(
 #[test]
 fn replica_that_returns_to_its_shard_has_the_keys_again() {
     let back = failed(failed(follow(moved(), "r2", "m2"), "m2"), "r1");
-    assert_eq!(watch_move().poll(&back, 1).finding("slots_uncovered").situation, "replica_has_the_keys");
+    let checked = watch_move().poll(&back, 1);
+    assert_eq!(evidence(checked.finding("slots_uncovered"), "replicas_with_keys"), "10.0.0.5:6379");
 }

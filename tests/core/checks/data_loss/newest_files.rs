@@ -82,7 +82,7 @@ fn later_save_serves_whichever_node_has_replied_last() {
         (&[Save("m1"), Save("r1"), KillBoth, RestartExporter], ("r1", false)),
         (&[Save("r1"), Kill("r1"), Save("m1"), Kill("m1")], ("m1", false)),
         // The node that has run for longer may have saved at its shutdown.
-        (&[Save("r1"), Kill("r1"), Kill("m1")], ("r1", true)),
+        (&[Save("r1"), Kill("r1"), Kill("m1")], ("m1", true)),
         (&[Save("m1"), Kill("m1"), Kill("r1")], ("m1", true)),
     ];
     for (events, expected) in cases {
@@ -106,9 +106,11 @@ fn memory_of_a_replica_is_compared_with_the_file_of_its_primary() {
     for absence in [Unlink, Freeze] {
         let newer_file = play(with_rdb_files(), &[absence, Save("m1"), Kill("m1")]);
         assert_eq!(read_choice(&newer_file), ("m1", false), "{absence:?}");
-        assert!(newer_file.shown_steps(CHECK).iter().all(|step| !step.starts_with("Restore")), "{absence:?}");
+        let mut restores =
+            newer_file.shown_commands(CHECK).into_iter().filter(|it| it.contains("repair restore"));
+        assert!(restores.all(|line| line.contains("--if-lost")), "{absence:?}");
         let older_file = play(with_rdb_files(), &[Save("m1"), absence, Wait, Kill("m1")]);
-        assert_eq!(read_choice(&older_file), ("r1", true), "{absence:?}");
+        assert_eq!(read_choice(&older_file), ("m1", true), "{absence:?}");
     }
 }
 
@@ -137,5 +139,5 @@ fn older_file_is_not_restored_into_the_newer_one() {
     let checked = play(with_rdb_files(), &[Save("m1"), Save("r1"), KillBoth]);
     let rejoin = checked.shown_commands(CHECK).into_iter().find(|line| line.contains("repair rejoin"));
     assert!(rejoin.is_some_and(|line| line.contains("--no-restore")));
-    assert!(checked.shown_steps(CHECK).iter().all(|step| !step.starts_with("Restore")));
+    assert!(checked.shown_commands(CHECK).iter().all(|line| !line.contains("repair restore")));
 }

@@ -27,6 +27,10 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     assert_eq!(finding.situation, "another_node_owns_the_slots");
     let move_orphans = ["redis-cluster-exporter repair move-orphans 10.0.0.1:6379 --yes"];
     assert_eq!(commands(&alone, "orphaned_keys"), move_orphans);
+    let loaded = cluster.clone().info("m1", "rdb_last_load_keys_loaded", "140");
+    PollSequence::default()
+        .poll_with(&loaded, counted(140))
+        .assert_steps("orphaned_keys", &["Decide whether"]);
     assert_eq!(poll_once(&cluster).unknown("orphaned_keys"), "no node's keys have been counted yet");
 
     let mut watch = PollSequence::default();

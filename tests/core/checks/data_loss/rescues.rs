@@ -1,6 +1,8 @@
 //! A node is rescued if it has writes that its successor never got, or if that successor has lost something since. A node that
 //! was merely away is not rescued, however many keys clients have deleted meanwhile.
 
+mod proofs;
+
 use redis_cluster_exporter::advice::find_marked_steps;
 use redis_cluster_exporter::operations::holds::check_release;
 
@@ -204,7 +206,7 @@ fn state_file_keeps_the_reason_for_a_rescue() {
         timeline.restart(60);
         let checked = timeline.poll(&restart(away, "m1", 1000), 2);
         assert_eq!(is_rescued(&checked, "node_failed"), !has_aof);
-        assert!(!is_choice(&checked, "node_failed"));
+        assert!(!is_restored(&checked, "node_failed"));
     }
 }
 

@@ -44,24 +44,26 @@ fn fail_primary(cluster: Cluster) -> Cluster {
 }
 
 #[test]
-fn without_a_quorum_only_a_primary_that_was_seen_with_an_aof_is_started_first() {
+fn without_a_quorum_only_a_primary_with_an_aof_is_started_first() {
     let (promote, start) =
         ("Promote `10.0.0.4:6379`, `10.0.0.5:6379` without", "Start `10.0.0.1:6379`, `10.0.0.2:6379`");
     for how in ["aof", "rdb", "nothing"] {
         let (healthy, broken) = (saving(how), lose_quorum(saving(how)));
         let expected = if how == "aof" { vec![start] } else { vec![promote, start] };
         watch(&healthy, &broken).assert_steps("quorum_lost", &expected);
-        analyze(&broken).assert_steps("quorum_lost", &[promote, COPYING[0], start, COPYING[2]]);
+        let unseen =
+            if how == "aof" { ["Save the keys", start, "Restore"] } else { [promote, COPYING[0], start] };
+        analyze(&broken).assert_steps("quorum_lost", &unseen);
     }
 }
 
 #[test]
-fn aof_that_was_seen_long_before_the_failure_does_not_count() {
+fn replicas_are_saved_if_the_aof_was_seen_long_before_the_failure() {
     let mut timeline = Timeline::new();
     timeline.poll(&saving("aof"), 2);
     timeline.restart(3600);
     let checked = timeline.poll(&lose_quorum(saving("aof")), 2);
-    assert!(checked.shown_steps("quorum_lost")[0].starts_with("Promote"));
+    assert!(checked.shown_steps("quorum_lost")[0].starts_with("Save the keys"));
 }
 
 #[test]
@@ -81,8 +83,8 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
     // The replica can still have the file of its last full sync.
     let without_files = watch(&saving("nothing"), &failed(failed(saving("nothing"), "m1"), "r1"));
     assert_eq!(without_files.finding(UNCOVERED).situation, "silent_replica_may_have_the_keys");
-    steps.insert(2, "Look whether `10.0.0.1:6379` has `appendonly yes`");
-    analyze(&failed(failed(saving("aof"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+    let unseen = analyze(&failed(failed(saving("aof"), "m1"), "r1"));
+    assert_eq!(unseen.finding(UNCOVERED).situation, "owner_has_the_keys");
     let with_aof = watch(&saving("aof"), &failed(failed(saving("aof"), "m1"), "r1"));
     assert_eq!(with_aof.finding(UNCOVERED).situation, "owner_has_the_keys");
     let without_quorum = lose_quorum(saving("nothing")).kill("r1");
@@ -95,12 +97,12 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
 fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
     let dead_replica = failed(saving("rdb"), "r1");
     watch(&saving("rdb"), &dead_replica).assert_steps("node_failed", &REJOINING);
-    analyze(&dead_replica).assert_steps("node_failed", &COPYING);
+    analyze(&dead_replica).assert_steps("node_failed", &COPYING[..2]);
     // A primary that has loaded its RDB file lacks the last writes, although it has nearly as many keys.
     let young_primary =
         restarted(dead_replica, "m1", 16_000).info("m1", "rdb_last_load_keys_loaded", "16000");
     watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &RESCUING);
-    let emptied = analyze(&with_keys(young_primary, &["m1"], 0));
+    let emptied = analyze(&restarted(young_primary, "m1", 0));
     emptied.assert_steps("node_failed", &RESCUING[..3]);
     let promoted = saving("rdb").kill("m1").promote("r1").info("r1", "second_repl_offset", "1");
     analyze(&promoted).assert_steps("node_failed", &COPYING);
@@ -109,11 +111,9 @@ fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
 #[test]
 fn replica_with_far_more_keys_is_saved_before_its_link_is_repaired() {
     let cluster = with_keys(saving("rdb").link("r1", Link::Down { seconds: 30 }), &["m1"], 7);
-    // Clients may have deleted them.
-    analyze(&cluster).assert_steps(
-        "replica_link_down",
-        &["Read in the log", "Save the keys", "Open the network", "Decide whether to restore"],
-    );
+    // Clients have deleted them, perhaps by mistake.
+    analyze(&cluster)
+        .assert_steps("replica_link_down", &["Read in the log", "Save the keys", "Open the network"]);
     let flushed = cluster.info("m1", "cmdstat_flushall", "calls=1,usec=9,rejected_calls=0,failed_calls=0");
     analyze(&flushed).assert_steps(
         "replica_link_down",
@@ -182,7 +182,7 @@ fn replica_with_an_outdated_epoch_takes_over_only_with_its_keys_and_a_failed_pri
             .contains("outdated epoch 1 for its primary, and the voting primaries have 9")
     );
     assert!(checked.finding("failover_stalled").summary.contains("outdated epoch"));
-    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &COPYING].concat());
+    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &COPYING[..2]].concat());
     assert!(commands(&checked, UNCOVERED)[0].contains("--without-election"));
 
     let suspected = fail_primary(saving("nothing")).seen_by_all("m1", FailureFlag::Pfail);
@@ -212,10 +212,8 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     assert_eq!(checked.0.history.change_totals.failovers, 1);
     let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &RESCUING].concat();
     checked.assert_steps(UNCOVERED, &steps);
-    // Nothing is known of its persistence, so its files are copied, too.
-    let mut unseen = [&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat();
-    unseen.insert(3, "Copy the data directory");
-    analyze(&left_behind).assert_steps(UNCOVERED, &unseen);
+    // An election and an epoch do not show whose replica it was.
+    analyze(&left_behind).assert_steps(UNCOVERED, &["Set", "Start `10.0.0.1:6379`", "Set"]);
 
     // A small shard without a replica has not failed over to another shard.
     let small = promoted.join("m4").assign("m4", 100..=119);

@@ -32,6 +32,24 @@ fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
 }
 
 #[test]
+fn slots_with_only_the_keys_of_a_file_are_no_migration() {
+    let loaded = healthy().importing("m2", 300, "m1").info("m2", "rdb_last_load_keys_loaded", "500");
+    let list_calls = |cluster: &Cluster| {
+        let mut polls = PollSequence::default();
+        let checked = polls.poll_with(cluster, |_, snapshot| snapshot.slot_key_counts = vec![(300, 5)]);
+        commands(&checked, "migration_stalled").join("\n")
+    };
+    let calls = list_calls(&loaded);
+    assert!(
+        calls.contains("repair save 10.0.0.2:6379") && calls.contains("close-slots 10.0.0.1:6379 --yes"),
+        "{calls}"
+    );
+    assert!(!calls.contains("repair restore"), "{calls}");
+    let calls = list_calls(&loaded.info("m2", "cmdstat_restore-asking", "calls=5,usec=9"));
+    assert!(calls.ends_with("close-slots 10.0.0.1:6379 10.0.0.2:6379 --yes"), "{calls}");
+}
+
+#[test]
 fn failover_is_the_cause_after_the_old_source_has_returned() {
     let after = healthy().promote("r1").importing("m2", 300, "m1");
     let checked = poll_twice(&after, &after);

@@ -2,7 +2,7 @@
 
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second, steps};
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::advice::Causes;
+use redis_cluster_exporter::advice::{Causes, find_steps};
 use redis_cluster_exporter::poll_result::PollResult;
 use std::time::Duration;
 
@@ -108,6 +108,22 @@ fn differing_settings_get_the_value_of_the_primary_or_of_most_nodes() {
 }
 
 #[test]
+fn each_change_of_a_setting_has_its_own_caution() {
+    let list_comments = |cluster: Cluster| {
+        let PollResult { check_results, view, .. } = analyze(&cluster).0;
+        let drift = check_results.iter().find(|it| it.check.code == "config_drift").unwrap();
+        let first = find_steps(drift, &drift.state.findings()[0], &view).remove(0);
+        assert!(!first.text.contains("VALUE"), "{}", first.text);
+        Vec::from_iter(first.commands.into_iter().map(|command| command.comment))
+    };
+    let timeout = healthy().setting("m1", "repl-timeout", "10");
+    let lower = timeout.clone().setting("m1", "maxmemory", "1000");
+    assert_eq!(list_comments(lower), ["Caution: a lower maxmemory evicts keys or refuses writes", ""]);
+    let half = timeout.setting("r1", "repl-timeout", "10").setting("r2", "repl-timeout", "10");
+    assert_eq!(list_comments(half), ["put the right value in place of VALUE"; 3]);
+}
+
+#[test]
 fn memory_of_scripts_is_no_fragmentation() {
     let node = |scripts: &str, counted: &str| {
         let cluster = healthy().info("m1", "mem_fragmentation_ratio", "2.50");
@@ -207,6 +223,7 @@ fn primary_that_cannot_save_is_not_made_a_replica() {
 #[test]
 fn repeated_full_syncs_do_not_hide_that_the_primary_is_empty() {
     let empty = |cluster: Cluster, n: u64| {
+        let cluster = cluster.info("m1", "cmdstat_flushall", "calls=1,usec=9");
         cluster.link("r1", Link::Down { seconds: n * 5 + 30 }).info("m1", "db0", "keys=0,expires=0,avg_ttl=0")
     };
     let PollResult { check_results, view, .. } = with_full_syncs(0, empty).0;

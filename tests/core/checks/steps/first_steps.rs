@@ -98,7 +98,7 @@ fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
     let old_link = |cluster: Cluster| cluster.link("r1", Link::Down { seconds: 4000 });
     for (aof, save, situation) in [
         ("yes", "", "owner_has_the_keys"),
-        ("no", "3600 1", "replica_has_old_keys"),
+        ("no", "3600 1", "owner_has_the_keys"),
         ("no", "", "replica_has_old_keys"),
     ] {
         let saving = before.clone().setting("m1", "appendonly", aof).setting("m1", "save", save);
@@ -191,7 +191,7 @@ fn failed_atomic_migration_is_started_again() {
 #[test]
 fn link_to_an_empty_primary_is_not_repaired() {
     let down = healthy().link("r1", Link::Down { seconds: 30 });
-    let empty = analyze(&down.clone().info("m1", "db0", "keys=0,expires=0,avg_ttl=0"));
+    let empty = analyze(&with_keys(down.clone(), "m1", 0).info("m1", "cmdstat_flushall", "calls=1,usec=9"));
     empty.assert_steps("replica_link_down", &["Promote `10.0.0.4:6379`"]);
     assert!(empty.finding("replica_link_down").guards_last_copy);
     let commands = scenario::commands(&analyze(&down), "replica_link_down");

@@ -63,15 +63,11 @@ fn node_that_may_return_at_another_address_is_awaited_by_its_id() {
 }
 
 #[test]
-fn unseen_node_is_restored_if_its_slots_have_moved_without_a_failover() {
+fn unseen_node_is_saved_and_not_restored_if_only_epochs_suggest_a_loss() {
     let forced = healthy().info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9");
-    for (cluster, is_restored) in [
-        (lose(healthy(), "r1"), false),
-        (lose(forced, "r1"), true),
-        (lose(healthy(), "m1").assign("m2", 0..=5460), true),
-    ] {
+    for cluster in [lose(healthy(), "r1"), lose(forced, "r1"), lose(healthy(), "m1").assign("m2", 0..=5460)] {
         let lines = commands(&analyze(&cluster), "node_failed").concat();
-        assert!(lines.contains("repair rejoin") && lines.contains("--no-restore") != is_restored, "{lines}");
+        assert!(lines.contains("--no-restore") && !lines.contains("repair restore"), "{lines}");
     }
 }
 
@@ -199,11 +195,11 @@ fn slots_without_keys_go_to_the_primary_whose_range_they_complete() {
 }
 
 #[test]
-fn replica_that_has_missed_the_loss_of_slots_is_copied_before_it_returns() {
+fn replica_that_may_have_missed_a_loss_of_slots_is_copied_before_it_returns() {
     let forced = healthy().info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9");
     let texts = analyze(&lose(forced, "r1")).shown_steps("node_failed");
     assert!(texts[1].starts_with("Copy the data directory of `10.0.0.4:6379`"), "{texts:#?}");
-    assert!(texts.last().unwrap().starts_with("Restore the keys"), "{texts:#?}");
+    assert!(texts.last().unwrap().starts_with("Decide whether"), "{texts:#?}");
 }
 
 #[test]

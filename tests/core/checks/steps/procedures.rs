@@ -149,7 +149,7 @@ fn keys_of_a_split_brain_are_restored_only_with_a_quorum() {
 
 #[test]
 fn replica_of_an_emptied_primary_takes_over_in_one_step() {
-    let checked = analyze(&with_keys(healthy(), &["m1"], 0).link("r1", Link::Down { seconds: 5 }));
+    let checked = analyze(&refill(healthy()).link("r1", Link::Down { seconds: 5 }));
     let promote = "redis-cluster-exporter repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --primary-is-emptied --yes";
     assert_eq!(commands(&checked, "replica_link_down"), [promote]);
 }
@@ -178,8 +178,12 @@ fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replic
 fn full_disk_is_repaired_before_a_node_is_reconnected() {
     let full = healthy().info("m1", "rdb_last_bgsave_status", "err");
     let checked = analyze(&full.split(&["m1"]).claims("r1", 0..=5460));
-    let steps =
-        ["Save the keys", "Give the data directory of `10.0.0.1:6379` free space", "Repair the network"];
+    let steps = [
+        "Save the keys",
+        "Give the data directory of `10.0.0.1:6379` free space",
+        "Save `10.0.0.1:6379` to disk",
+        "Repair the network",
+    ];
     assert_order(&checked, "split_brain", &steps);
 }
 

@@ -117,6 +117,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
     Scenario("orphaned_keys server_hides_the_keys", move_slot_without_keys),
+    Scenario("orphaned_keys keys_from_a_file", load_keys_of_another_primary),
+    Scenario("migration_stalled keys_from_a_file", load_keys_of_another_primary),
     Scenario("orphaned_keys replica_keeps_lost_keys", take_slot_by_force),
     Scenario("commands_refused import_hides_the_owner", fail_source),
     Scenario("slot_maps_disagree import_hides_the_owner", fail_source),
@@ -225,6 +227,31 @@ fn start_atomic_migration(stage: &Stage) -> Result<(), &'static str> {
 }
 
 /// Slot 0 gets another owner, where a client then writes one of its keys again.
+/// The first primary restarts with a key that its new owner does not have.
+fn load_keys_of_another_primary(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, primaries());
+    let owner = stage.node(1);
+    stage.change(&stage.primary, "SET {06S}deleted old");
+    stage.unassign_slot("0", false)?;
+    stage.change(&owner, "CLUSTER ADDSLOTS 0");
+    stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
+    stage.restart(&stage.primary);
+    stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
+    if !stage.send(&stage.primary, "CLUSTER NODES").contains("[0-<-") {
+        return Err("a server that keeps such keys");
+    }
+    if name.starts_with("orphaned_keys") {
+        stage.change(&stage.primary, "CLUSTER SETSLOT 0 STABLE");
+    }
+    stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
+    stage.follow_all();
+    stage.await_reply(&owner, "CLUSTER INFO", "cluster_state:ok");
+    assert_eq!(stage.send(&owner, "EXISTS {06S}deleted"), "0");
+    // The person decides to restore.
+    stage.run(&format!("redis-cluster-exporter repair move-orphans {} --yes", stage.primary));
+    stage.finish()
+}
+
 fn move_slot_without_keys(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, primaries());
     let hides_keys = name.ends_with("server_hides_the_keys");

@@ -213,7 +213,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {dead}"));
         }
         stage.follow_up_to("start");
-        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        // Without shard ids, `check` cannot know the former replica.
+        if !super::IS_FRESH.get() {
+            stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        }
         stage.finish()
     }),
 ];

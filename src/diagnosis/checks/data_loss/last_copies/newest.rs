@@ -1,142 +1,148 @@
-//! Whether a stopped primary or its replica has the newest copy of the keys. The newest copy must serve, because a restore adds
-//! missing keys, but repeats no change and no deletion.
+//! Decides whether a stopped primary is started, or a replica is promoted. The newest copy must serve, because a restore adds
+//! missing keys, but repeats no change and no deletion. Without proof that a replica has that copy, the primary is started.
 
-use super::restores::has_missed_loss_of_keys;
+use super::losses::prove_loss;
 use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
-use crate::checks::failover::has_missed_writes;
-use crate::checks::framework::remembered::{key_copies, last_keys};
+use crate::checks::failover::{group_candidates, has_missed_writes};
+use crate::checks::framework::remembered::{key_copies, last_keys, replicated_writes};
 use crate::checks::node_states::was_seen_until_failure;
 use crate::checks::prelude::*;
 use crate::model::persistence::Persistence;
-use crate::shard::{find_root, replicas_of};
+use crate::shard::{Votes, describe_outdated_epoch, find_root, find_winner, replicas_of};
 use crate::trackers::node_states::{KeyCopies, KeyCopy};
 
 /// Seconds by which the times of two copies can be wrong, because servers report whole seconds.
 const ROUNDING: f64 = 2.0;
 
+/// How the slots of a stopped primary are served again.
+pub(in crate::checks) enum Recovery<'a> {
+    Start,
+    Promote(&'a Member),
+    /// These replicas do not show their keys, and must return before the primary does. The newest comes first.
+    BringBack(Vec<&'a Member>),
+}
+
 /// Which of the two nodes has the newest copy.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Newest {
+pub(super) enum Newest {
     Primary,
-    ProbablyPrimary,
-    ProbablyReplica,
     Replica,
+    Unknown,
 }
 
-/// Whether the RDB file of a stopped primary is to serve, and not the keys of this replica.
-pub(in crate::checks) fn is_file_preferred(
-    context: &Context<'_>,
-    primary: &Member,
-    replica: &Member,
-) -> bool {
-    matches!(compare(context, primary, replica), Newest::Primary | Newest::ProbablyPrimary)
-}
-
-/// Whether a replica runs while its primary is down, and may have keys with which the primary does not return.
-pub(super) fn outlives_primary(context: &Context<'_>, node: &Member) -> bool {
-    let primary = find_root(context.view, node).filter(|_| node.is_up());
-    primary.is_some_and(|it| {
-        !context.view.is_running(it) && it.owns_slots() && compare(context, it, node) != Newest::Primary
-    })
-}
-
-/// The replicas of a failed primary that do not show their keys, and may have newer ones than its files. The newest comes first.
-pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'a Member> {
-    if persistence_at_failure(context, primary) == Some(Persistence::EveryWrite)
-        || was_empty_at_failure(context, primary)
-    {
-        return Vec::new();
+/// Decides for a stopped primary.
+pub(in crate::checks) fn choose_recovery<'a>(context: &Context<'a>, primary: &Member) -> Recovery<'a> {
+    let (view, replicas) = (context.view, group_candidates(context, primary));
+    let is_newest = |replica: &&Member| compare(context, primary, replica) == Newest::Replica;
+    for mut group in [replicas.with_keys, replicas.without_votes, replicas.indirect, replicas.with_old_keys] {
+        group.retain(|replica| replica.count_shard_keys() != Some(0));
+        let best = group.iter().min_by_key(|it| describe_outdated_epoch(view, it).is_some());
+        if let Some(best) = best.filter(|_| group.iter().any(is_newest)) {
+            return Recovery::Promote(best);
+        }
     }
-    let mut silent = replicas_of(context.view, primary).collect_vec();
-    silent.retain(|it| {
-        it.is_loading() || ((!it.is_up() || it.keys().is_none()) && !has_no_keys_left(context, it))
-    });
-    silent.retain(|replica| !replica.has_foreign_keys() && !is_file_preferred(context, primary, replica));
+    let mut silent = replicas_of(view, primary).filter(is_newest).collect_vec();
+    silent.retain(|it| it.is_loading() || (it.keys().is_none() && !has_no_keys_left(context, it)));
+    silent.retain(|replica| !replica.has_foreign_keys() && !was_empty_at_failure(context, primary));
     silent.sort_by_key(|replica| std::cmp::Reverse(find_copy(context, replica).map(|copy| copy.at)));
-    silent
+    if silent.is_empty() { Recovery::Start } else { Recovery::BringBack(silent) }
+}
+
+/// Which files a stopped primary has. If it was never seen, it is set up like the live primaries, or else like the replicas.
+pub(in crate::checks) fn find_persistence(context: &Context<'_>, primary: &Member) -> Persistence {
+    let own = persistence_at_failure(context, primary).or_else(|| {
+        let peers = context.replying_nodes().max_set_by_key(|node| node.member.owns_slots());
+        let kinds = peers.iter().filter_map(|node| Persistence::from_snapshot(node.snapshot));
+        kinds.max_by_key(|kind| (*kind == Persistence::EveryWrite, *kind == Persistence::Snapshots))
+    });
+    let has_saved = find_copies(context, primary).file.is_some_and(|file| file.keys > 0);
+    own.filter(|own| *own != Persistence::Nothing || !has_saved).unwrap_or(Persistence::Snapshots)
+}
+
+/// Compares a replica with the owner of its slots; `None` if that runs.
+pub(super) fn compare_with_primary(context: &Context<'_>, node: &Member) -> Option<Newest> {
+    let primary =
+        find_root(context.view, node).filter(|it| it.owns_slots() && !context.view.is_running(it))?;
+    Some(compare(context, primary, node))
+}
+
+/// Whether a stopped primary has at most an RDB file, and a replica with later writes takes over.
+pub(super) fn is_outdated_file(context: &Context<'_>, primary: &Member) -> bool {
+    match (choose_recovery(context, primary), find_persistence(context, primary)) {
+        (Recovery::Start, _) | (_, Persistence::EveryWrite) => false,
+        (Recovery::Promote(_), _) => !has_lagged(context, primary),
+        (Recovery::BringBack(_), files) => files == Persistence::Snapshots,
+    }
+}
+
+/// The winner of a split brain that has failed since, unless a replica must replace it.
+pub(in crate::checks) fn find_failed_winner<'a>(context: &Context<'a>, loser: &Member) -> Option<&'a Member> {
+    let winner = find_winner(context.view, loser).filter(|it| !context.view.is_running(it));
+    winner
+        .filter(|it| !context.view.is_stopped(it) || matches!(choose_recovery(context, it), Recovery::Start))
 }
 
 /// Whether a stopped replica must wait until a poll has shown what its primary has loaded.
 pub(in crate::checks) fn is_started_later(context: &Context<'_>, replica: &Member) -> bool {
+    let seen = context.view.primary_of(replica).and_then(|primary| persistence_at_failure(context, primary));
     context.view.is_stopped(replica)
         && !has_no_keys_left(context, replica)
-        && context
-            .view
-            .primary_of(replica)
-            .is_some_and(|primary| is_file_preferred(context, primary, replica))
+        && seen != Some(Persistence::EveryWrite)
+        && compare_with_primary(context, replica).is_some_and(|newest| newest != Newest::Replica)
 }
 
 /// The roles of the replicas of those nodes that are stopped primaries.
 pub(super) fn list_roles<'a>(
     context: &Context<'a>,
     nodes: &[&'a Member],
-) -> [(&'static str, Vec<&'a Member>); 3] {
-    let [mut newer, mut older, mut later] = [const { Vec::new() }; 3];
-    for primary in nodes.iter().filter(|node| context.view.is_stopped(node)) {
-        for replica in context
-            .view
-            .followers(primary.id)
-            .filter(|replica| replica.keys() != Some(0) && !replica.has_foreign_keys())
-        {
-            match compare(context, primary, replica) {
-                Newest::ProbablyPrimary if !has_no_keys_left(context, replica) => newer.push(replica),
-                Newest::ProbablyReplica => older.push(replica),
-                _ => {}
-            }
+) -> [(&'static str, Vec<&'a Member>); 2] {
+    let (view, mut rivals, mut later) = (context.view, Vec::new(), Vec::new());
+    for replica in nodes.iter().filter(|node| view.is_stopped(node)).flat_map(|node| view.followers(node.id))
+    {
+        if replica.keys() != Some(0) && !replica.has_foreign_keys() && !has_no_keys_left(context, replica) {
+            rivals
+                .extend((compare_with_primary(context, replica) == Some(Newest::Unknown)).then_some(replica));
             later.extend(is_started_later(context, replica).then_some(replica));
         }
     }
-    [(role::MAYBE_NEWER, newer), (role::MAYBE_OLDER, older), (role::STARTED_LATER, later)]
+    [(role::MAYBE_NEWER, rivals), (role::STARTED_LATER, later)]
 }
 
 fn compare(context: &Context<'_>, primary: &Member, replica: &Member) -> Newest {
     let view = context.view;
-    if !may_have_rdb_file(context, primary) || has_missed_loss_of_keys(context, replica) {
+    let has_files = !view.is_pasted && view.is_stopped(primary) && primary.has_its_address();
+    if !has_files || prove_loss(context, replica).is_some() {
         return Newest::Replica;
     }
     let (own, other) = (find_copies(context, primary), find_copies(context, replica));
-    if own.file.zip(other.memory).is_some_and(|(file, memory)| file.keys > 0 && is_later(file, memory)) {
+    // A primary that has run for longer may have taken writes, and saved them at its shutdown.
+    let has_outlived =
+        own.memory.is_some_and(|own| other.memory.map_or(!replica.is_up(), |it| is_later(own, it)));
+    let is_in_sync = !has_outlived && !has_missed_writes(context, replica, primary);
+    match find_persistence(context, primary) {
+        Persistence::Nothing => return Newest::Replica,
+        // Only an election is faster than the start, and as safe.
+        Persistence::EveryWrite => {
+            let is_electable = replica.is_up() && Votes::for_replica(view, replica).has_quorum();
+            let has_all = is_in_sync && !has_lagged(context, primary);
+            return if has_all && is_electable { Newest::Replica } else { Newest::Primary };
+        }
+        Persistence::Snapshots if is_in_sync => return Newest::Replica,
+        Persistence::Snapshots => {}
+    }
+    let (Some(file), Some(copy)) = (own.file, find_copy(context, replica)) else { return Newest::Unknown };
+    // The same goes for a replica that has run for longer, but it saves only the writes that it has got.
+    let best = other.memory.filter(|_| has_replied_later(context, replica, primary)).unwrap_or(copy);
+    if file.keys > 0 && is_later(file, best) {
         return Newest::Primary;
     }
-    if replica.link().is_some() && replica.flagged_by == 0 && !has_missed_writes(context, replica, primary) {
-        return Newest::Replica;
-    }
-    let is_from_file = view.is_stopped(replica) || replica.link().is_some_and(|link| link.has_never_been_up);
-    let (Some(file), Some(copy)) = (own.file, find_copy(context, replica)) else {
-        // To start both servers lets the file of the primary serve, so only evidence is a reason to do otherwise.
-        return if is_from_file { Newest::ProbablyPrimary } else { Newest::ProbablyReplica };
-    };
-    // A node that has run for longer may have ended in another way, and saved then.
-    if copy.keys > 0 && (file.keys == 0 || is_later(copy, file) || !is_from_file) {
-        let has_outlived = own.memory.zip(other.memory).is_none_or(|(own, other)| is_later(own, other));
-        // A silent replica may have to be started, and then has only its file.
-        let worst = if replica.is_up() { Some(copy) } else { other.file };
-        let is_certain = !has_outlived && worst.is_some_and(|it| !it.is_estimate && is_later(it, file));
-        return if is_certain { Newest::Replica } else { Newest::ProbablyReplica };
-    }
-    let is_certain = is_later(file, copy) && !has_replied_later(context, replica, primary);
-    if is_certain && file.keys > 0 { Newest::Primary } else { Newest::ProbablyPrimary }
+    let is_newer = file.keys == 0 || (is_later(copy, file) && !copy.is_estimate);
+    if is_newer && copy.keys > 0 && !has_outlived { Newest::Replica } else { Newest::Unknown }
 }
 
-/// Whether a primary is stopped, and may load keys from an RDB file. If it was never seen, it is set up like the other nodes.
-pub(in crate::checks) fn may_have_rdb_file(context: &Context<'_>, primary: &Member) -> bool {
-    if context.view.is_pasted
-        || !context.view.is_stopped(primary)
-        || !primary.has_its_address()
-        || !primary.owns_slots()
-    {
-        return false;
-    }
-    match persistence_at_failure(context, primary) {
-        Some(Persistence::EveryWrite) => false,
-        Some(Persistence::Snapshots) => true,
-        _ if find_copies(context, primary).file.is_some_and(|file| file.keys > 0) => true,
-        Some(Persistence::Nothing) => false,
-        None => {
-            context.view.owners().filter_map(Member::snapshot_with_info).find_map(Persistence::from_snapshot)
-                == Some(Persistence::Snapshots)
-        }
-    }
+/// Whether no replica had the last writes of a primary that a poll has shown.
+fn has_lagged(context: &Context<'_>, primary: &Member) -> bool {
+    matches!(replicated_writes(context, primary.id), Seen { value: false, .. })
 }
 
 /// The copies of a node, unless it has run on for long without a poll.

@@ -135,10 +135,36 @@ pub(super) fn add_remedy(
     let other = successor.filter(|target| owner.is_some_and(|owner| owner.id != target.id));
     let stranded = owner.filter(|_| other.is_none() && failed.is_none());
     let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
+    let waiting = ends.1.or(ends.0).filter(|_| owner.or(stranded).or(failed).is_none());
     finding
+        .with_nodes(role::WAITING, waiting.and_then(|id| context.view.member(id)))
         .with_nodes("FAILED", failed)
         .with_nodes("STRANDED", stranded)
         .with_nodes(role::OWNER, owner)
         .with_nodes(role::TARGET, target)
         .in_situation("slots_left_open")
+}
+
+/// Whether no other primary marks any of these slots.
+pub(super) fn is_open_only_on(view: &ClusterView, node: &Member, slots: &SlotSet) -> bool {
+    open_slots(view).all(|(other, open)| other.id == node.id || !slots.contains(open.slot))
+}
+
+/// Rewrites a finding about slots in which a node has only the keys of its file.
+pub(super) fn describe_orphans(
+    view: &ClusterView,
+    node: &Member,
+    slots: &SlotSet,
+    finding: Finding,
+) -> Finding {
+    let summary = format!(
+        "Orphaned keys: {node} has started with keys in slots of another primary, and marks {} as importing. No key has \
+         migrated to it since, so these keys can be outdated.",
+        format_count(slots.len(), "slot")
+    );
+    Finding { summary, title: Some("Orphaned keys"), ..finding }
+        .with_nodes(role::OWNER, view.owners().filter(|owner| !owner.slots.is_disjoint(slots)))
+        .with_nodes(role::TARGET, [node])
+        .with_nodes(role::NOT_RESTORED, [node])
+        .in_situation("keys_from_a_file")
 }

@@ -1,18 +1,15 @@
 //! How the slots of an owner can be served again: selects the situation of the runbook and the nodes in its steps.
 //!
-//! An owner that is silent may still run, and has the newest keys then. If it is stopped, the best copy of the keys decides.
-//! A replica that followed the owner until it failed has them. The keys of any other replica are compared with the files of the
-//! owner. An AOF is always newer.
+//! An owner that is silent may still run, and has the newest keys then. If it is stopped, [`choose_recovery`] decides.
 
-use super::{full_coverage, left_behind};
+use super::full_coverage;
 use crate::checks::data_loss::{
-    find_silent_copies, is_file_preferred, may_have_rdb_file, persistence_at_failure,
+    Recovery, choose_recovery, find_failed_winner, find_persistence, persistence_at_failure,
 };
 use crate::checks::failover::Candidates;
-use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
 use crate::model::persistence::Persistence;
-use crate::shard::{Presence, describe_outdated_epoch, failover_candidates, is_most_lost};
+use crate::shard::{Presence, describe_outdated_epoch, failover_candidates};
 
 /// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
 pub(super) fn add_remedy(
@@ -22,15 +19,13 @@ pub(super) fn add_remedy(
     replicas: &Candidates<'_>,
     finding: Finding,
 ) -> Finding {
-    let electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
-    let best = electable.clone().find(|replica| describe_outdated_epoch(context.view, replica).is_none());
-    let persistence = persistence_at_failure(context, owner);
+    let mut electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
+    let best = electable.find(|replica| describe_outdated_epoch(context.view, replica).is_none());
     let outdated = failover_candidates(context.view, owner)
         .filter(|replica| describe_outdated_epoch(context.view, replica).is_some());
     let finding = finding
         .with_nodes(role::OWNER, [owner])
         .with_nodes(role::REPLICA, best)
-        .with_nodes(role::UNSEEN, (persistence.is_none() && may_write_aof(context)).then_some(owner))
         .with_nodes(role::UNELECTABLE, outdated);
     if reason == "owner_loading" {
         return finding.in_situation("owner_is_loading");
@@ -39,7 +34,8 @@ pub(super) fn add_remedy(
         return finding.with_word("KIND", owner.find_script_kind()).in_situation("owner_runs_a_script");
     }
     if owner.is_up() {
-        return finding.in_situation(situation::OWNER_IS_CUT_OFF);
+        let winner = find_failed_winner(context, owner);
+        return finding.with_nodes(role::WINNER, winner).in_situation(situation::OWNER_IS_CUT_OFF);
     }
     if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
         // A promotion ends the outage as quickly as a changed setting would.
@@ -48,85 +44,55 @@ pub(super) fn add_remedy(
             .in_situation(situation::OWNER_DOES_NOT_REPLY)
             .guarding_last_copy();
     }
-    let is_newer = |replica: &&Member| !is_file_preferred(context, owner, replica);
-    let best = best.filter(is_newer);
-    let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
-    if best.is_some_and(is_current) {
-        return finding.in_situation(situation::REPLICA_HAS_THE_KEYS);
-    }
-    if let Some(replica) = replicas.with_keys.first().copied().filter(is_newer) {
-        return add_takeover(finding, owner, replica);
-    }
-    let cut_off = replicas
-        .without_votes
-        .iter()
-        .find(|replica| replica.count_shard_keys() != Some(0) && is_newer(replica));
-    if let Some(replica) = cut_off.filter(|_| persistence != Some(Persistence::EveryWrite)) {
-        return finding.with_nodes(role::REPLICA, [*replica]).in_situation("replica_gets_no_votes");
-    }
-    if let Some(replica) = replicas.indirect.first() {
-        return finding.with_nodes(role::REPLICA, [*replica]).in_situation("indirect_replica_has_the_keys");
-    }
-    if let Some(heir) = left_behind::find_heir(context, owner) {
-        return left_behind::add_remedy(finding, owner, &heir);
-    }
-    add_recovery_from_files(
-        context,
-        owner,
-        best,
-        replicas.with_old_keys.first().copied().filter(is_newer),
-        finding,
-    )
-    .guarding_last_copy()
-}
-
-/// Whether a node that the exporter has never seen may write an AOF: the nodes of a cluster are set up alike.
-fn may_write_aof(context: &Context<'_>) -> bool {
-    context.view.is_pasted
-        || context.replying_nodes().any(|node| node.snapshot.text("aof_enabled") != Some("0"))
-}
-
-/// The remedy if no replica that replies has the current keys. `old` has old ones, and so has `electable`, which would get votes.
-fn add_recovery_from_files(
-    context: &Context<'_>,
-    owner: &Member,
-    electable: Option<&Member>,
-    old: Option<&Member>,
-    finding: Finding,
-) -> Finding {
-    let persistence = persistence_at_failure(context, owner);
-    if persistence == Some(Persistence::EveryWrite) {
-        return full_coverage::turn_off(context, finding).in_situation(situation::OWNER_HAS_THE_KEYS);
-    }
-    if electable.is_some() {
-        return finding.in_situation(situation::REPLICA_HAS_OLD_KEYS);
-    }
-    if let Some(replica) = old {
-        let keys = replica.keys().unwrap_or(0);
-        let lacks_keys =
-            matches!(last_keys(context, owner.id), Seen { value, .. } if is_most_lost(value, keys));
-        if !lacks_keys || persistence == Some(Persistence::Nothing) {
-            return add_takeover(finding, owner, replica);
-        }
-        return full_coverage::turn_off(context, finding).in_situation(situation::OWNER_HAS_THE_KEYS);
-    }
-    let finding = full_coverage::turn_off(context, finding);
-    let silent = find_silent_copies(context, owner);
-    if let Some(first) = silent.first() {
+    if let Some(heir) = find_heir(context.view, owner) {
         return finding
-            .with_nodes(role::REPLICA, [*first])
+            .with_evidence("promoted_replica", &heir.label)
+            .with_nodes("HEIR", [heir])
+            .with_word("SLOTS", owner.slots.to_argument())
+            .in_situation("slots_were_left_behind");
+    }
+    let has_no_files = persistence_at_failure(context, owner).is_some()
+        && find_persistence(context, owner) == Persistence::Nothing;
+    let finding = match choose_recovery(context, owner) {
+        Recovery::Promote(replica) => return add_promotion(context, owner, replica, replicas, finding),
+        Recovery::BringBack(silent) => finding
+            .with_nodes(role::REPLICA, silent.first().copied())
             // A pasted node table shows no keys, but it shows that a replica runs.
             .with_nodes(
                 role::SILENT,
-                silent.iter().copied().filter(|it| !context.view.is_pasted || !context.view.is_running(it)),
+                silent.into_iter().filter(|it| !context.view.is_pasted || !context.view.is_running(it)),
             )
-            .in_situation(situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS);
-    }
-    match persistence {
-        Some(Persistence::Nothing) if !may_have_rdb_file(context, owner) => {
-            finding.in_situation(situation::ONLY_A_BACKUP_HAS_THE_KEYS)
-        }
-        _ => finding.in_situation(situation::OWNER_HAS_THE_KEYS),
+            .in_situation(situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS),
+        Recovery::Start if has_no_files => finding.in_situation(situation::ONLY_A_BACKUP_HAS_THE_KEYS),
+        Recovery::Start => finding.in_situation(situation::OWNER_HAS_THE_KEYS),
+    };
+    full_coverage::turn_off(context, finding).guarding_last_copy()
+}
+
+/// The former replica that has taken over the other slots of a failed owner. It leaves slots behind that the owner got just before
+/// its failure.
+pub(super) fn find_heir<'a>(view: &'a ClusterView, owner: &Member) -> Option<&'a Member> {
+    let is_alone = !owner.is_up() && view.followers(owner.id).next().is_none();
+    let mut shard = view.owners().filter(|other| is_alone && other.shard == owner.shard);
+    shard.find(|other| other.is_up() && other.config_epoch > owner.config_epoch)
+}
+
+fn add_promotion(
+    context: &Context<'_>,
+    owner: &Member,
+    replica: &Member,
+    replicas: &Candidates<'_>,
+    finding: Finding,
+) -> Finding {
+    let is_among = |nodes: &[&Member]| nodes.iter().any(|node| node.id == replica.id);
+    let is_old = is_among(&replicas.with_old_keys);
+    let finding = Finding { guards_last_copy: is_old, ..finding }.with_nodes(role::REPLICA, [replica]);
+    match describe_outdated_epoch(context.view, replica) {
+        _ if is_among(&replicas.without_votes) => finding.in_situation("replica_gets_no_votes"),
+        _ if is_among(&replicas.indirect) => finding.in_situation("indirect_replica_has_the_keys"),
+        Some(_) => add_takeover(finding, owner, replica),
+        None if is_old => finding.in_situation(situation::REPLICA_HAS_OLD_KEYS),
+        None => finding.in_situation(situation::REPLICA_HAS_THE_KEYS),
     }
 }
 
