@@ -38,7 +38,8 @@ pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub use histories::Histories;
 pub use liveness::{Liveness, find_liveness, is_serving};
 pub use loss_proof::{
-    LossProof, SinceCopy, find_loss_proof, has_imported_keys, has_more_flushes, has_orphans_from_file,
+    LossProof, SinceCopy, find_loss_proof, has_imported_keys, has_more_flushes, has_no_key_moved,
+    has_orphans_from_file,
 };
 pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use presence::Presence;

@@ -5,7 +5,7 @@
 use std::fmt;
 
 use super::{DELETING_COMMANDS, FLUSHES, is_most_lost};
-use crate::model::cluster_view::Member;
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
 
@@ -110,6 +110,15 @@ pub fn has_imported_keys(node: &Member) -> bool {
     node.count_calls(&IMPORTING_COMMANDS) > 0
 }
 
+/// Whether no keys can have changed their owner within so many seconds, because no owner has got any from another node.
+pub fn has_no_key_moved(view: &ClusterView, seconds: f64) -> bool {
+    view.owners().all(|owner| {
+        let has_counted =
+            read_uptime(owner).is_some_and(|uptime| uptime as f64 > seconds) && has_all_counts(owner);
+        has_counted && !was_replica(owner) && !has_imported_keys(owner)
+    })
+}
+
 /// Whether the keys that a node has in the slots of others are from a file, and so can be of any age.
 pub fn has_orphans_from_file(node: &Member) -> bool {
     let has_dropped_slots = node.count_calls(&["cluster|delslots", "cluster|delslotsrange"]) > 0;
@@ -139,10 +148,19 @@ fn count_keys_at_start(node: &Member) -> Option<u64> {
 fn has_never_synced(primary: &Member) -> bool {
     let (Some(info), Some(own)) = (primary.info(), primary.replication()) else { return false };
     let waiting = own.replicas.iter().filter(|replica| replica.state != "online").count();
-    info.unsigned("sync_full") == Some(waiting as u64)
-        && !primary.was_promoted()
-        && info.unsigned("total_net_repl_input_bytes").unwrap_or(0) == 0
-        && primary.count_calls(&["config|resetstat"]) == 0
+    info.unsigned("sync_full") == Some(waiting as u64) && !was_replica(primary) && has_all_counts(primary)
+}
+
+/// A primary forgets its former replication id after an hour without replicas.
+fn was_replica(primary: &Member) -> bool {
+    primary.was_promoted()
+        || primary.info().and_then(|it| it.unsigned("total_net_repl_input_bytes")) > Some(0)
+}
+
+/// Whether a node reports its commands, and has counted them since its start.
+fn has_all_counts(node: &Member) -> bool {
+    node.snapshot_with_info().is_some_and(|it| it.command_counts.is_some())
+        && node.count_calls(&["config|resetstat"]) == 0
 }
 
 fn read_uptime(node: &Member) -> Option<u64> {

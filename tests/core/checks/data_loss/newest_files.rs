@@ -38,7 +38,7 @@ fn with_rdb_files() -> Cluster {
 fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
     let mut timeline = Timeline::new();
     let mut checked = timeline.poll(&cluster, 2);
-    let mut unlinked_at = None;
+    let (mut unlinked_at, mut frozen_at) = (None, None);
     for event in events {
         cluster = match *event {
             Save(name) => save(cluster, name, checked.0.view.polled_at.0 / 1_000_000),
@@ -50,7 +50,10 @@ fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
                 cluster
             }
             Wait => cluster,
-            Freeze => cluster.hang("r1").seen_by_all("r1", FailureFlag::Fail),
+            Freeze => {
+                frozen_at = Some(checked.0.view.polled_at);
+                cluster.hang("r1").seen_by_all("r1", FailureFlag::Fail)
+            }
             RestartExporter => {
                 timeline.restart(5);
                 cluster
@@ -60,6 +63,10 @@ fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
             if let Some(at) = unlinked_at {
                 let seconds = checked.0.view.polled_at.duration_since(at).as_secs() + 4;
                 cluster = cluster.link("r1", Link::Down { seconds });
+            }
+            if let Some(at) = frozen_at {
+                let silence = checked.0.view.polled_at.duration_since(at) + std::time::Duration::from_secs(4);
+                cluster = on_all(cluster, |it, name| it.told(name, "r1", |row| row.last_pong_ago = silence));
             }
             checked = timeline.poll(&cluster, 1);
         }

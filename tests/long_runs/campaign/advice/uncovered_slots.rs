@@ -213,8 +213,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {dead}"));
         }
         stage.follow_up_to("start");
-        // Without shard ids, `check` cannot know the former replica.
-        if !super::IS_FRESH.get() {
+        // Without shard ids, `check` cannot know the former replica. The owner then keeps its slot, and is a shard of its own.
+        if super::IS_FRESH.get() {
+            stage.remaining_checks = &["replicas_missing"];
+        } else {
             stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         }
         stage.finish()

@@ -6,7 +6,9 @@ use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys, measure_own_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{LossProof, SinceCopy, find_loss_proof, find_root, find_winner, is_most_lost};
+use crate::shard::{
+    LossProof, SinceCopy, find_loss_proof, find_root, find_winner, has_no_key_moved, is_most_lost,
+};
 use crate::trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
@@ -82,6 +84,13 @@ pub(super) fn find_receiver<'a>(context: &Context<'a>, node: &Member) -> Option<
 
 /// What proves that the shard of a node has lost keys since the node got its last write.
 pub(super) fn prove_loss(context: &Context<'_>, node: &Member) -> Option<LossProof> {
+    let (view, primary) = (context.view, context.view.primary_of(node).unwrap_or(node));
+    // Its shard has no slots any more, and neither a failover nor a migration has taken the keys along.
+    let is_left = !node.is_up() && !primary.owns_slots() && view.find_successor(primary).is_none();
+    let silent = seconds_since_last_reply(context, node.id).filter(|_| is_left && node.config_epoch > 0);
+    if last_keys(context, node.id) == NeverSeen && silent.is_some_and(|it| has_no_key_moved(view, it)) {
+        return Some(LossProof::TakenSlots);
+    }
     let Some(receiver) = find_receiver(context, node) else {
         return match node.owns_slots() {
             _ if node.is_up() || !node.is_primary() => None,

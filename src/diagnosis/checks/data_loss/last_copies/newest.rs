@@ -120,18 +120,17 @@ fn compare(context: &Context<'_>, primary: &Member, replica: &Member) -> Newest 
         own.memory.is_some_and(|own| other.memory.map_or(!replica.is_up(), |it| is_later(own, it)));
     let is_in_sync = !has_outlived && !has_missed_writes(context, replica, primary);
     match find_persistence(context, primary) {
-        Persistence::Nothing => return Newest::Replica,
+        Persistence::Snapshots if !is_in_sync => {}
+        Persistence::Snapshots | Persistence::Nothing => return Newest::Replica,
         // Only an election is faster than the start, and as safe.
         Persistence::EveryWrite => {
             let is_electable = replica.is_up() && Votes::for_replica(view, replica).has_quorum();
             let has_all = is_in_sync && !has_lagged(context, primary);
             return if has_all && is_electable { Newest::Replica } else { Newest::Primary };
         }
-        Persistence::Snapshots if is_in_sync => return Newest::Replica,
-        Persistence::Snapshots => {}
     }
     let (Some(file), Some(copy)) = (own.file, find_copy(context, replica)) else { return Newest::Unknown };
-    // The same goes for a replica that has run for longer, but it saves only the writes that it has got.
+    // A replica that has run for longer may have saved its memory at its shutdown.
     let best = other.memory.filter(|_| has_replied_later(context, replica, primary)).unwrap_or(copy);
     if file.keys > 0 && is_later(file, best) {
         return Newest::Primary;
