@@ -201,8 +201,10 @@ impl NodeStateTracker {
             states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
             states.memory_before_growth.extend(node.growth.before.map(|(before, _)| (*id, before)));
             states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
-            let is_shard_down = view.member(*id).is_some_and(|it| !view.primary_of(it).unwrap_or(it).is_up());
-            states.key_copies.extend(is_shard_down.then_some((*id, node.keys.copies)));
+            let is_compared = view.member(*id).is_some_and(|it| {
+                !it.is_up() || it.was_promoted() || !view.primary_of(it).unwrap_or(it).is_up()
+            });
+            states.key_copies.extend(is_compared.then_some((*id, node.keys.copies)));
             states.with_old_address.extend(node.has_old_address.then_some(*id));
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));

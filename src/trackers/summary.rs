@@ -213,7 +213,7 @@ pub struct FactTimes {
     pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
     /// What primaries held before their memory last grew.
     pub memory_before_growth: BTreeMap<NodeId, Contents>,
-    /// The copies of the nodes whose primary does not reply, and of that primary.
+    /// The copies of the nodes that do not reply, of their replicas, and of primaries that continue an earlier history.
     pub key_copies: BTreeMap<NodeId, KeyCopies>,
     /// The nodes that call themselves by the address which they had before a restart.
     pub with_old_address: BTreeSet<NodeId>,

@@ -5,22 +5,25 @@ use std::path::Path;
 use crate::error::Result;
 use crate::key_file::file_reader::KeyReader;
 use crate::model::address::Target;
+use crate::model::cluster_view::Member;
 use crate::model::formats::{format_keys, format_with_commas};
 use crate::model::reply::Reply;
 use crate::operations::arguments::{Operation, Restore};
 use crate::session::Session;
 
 /// Prints how many of the `keys` of a file their primary lacks, and the command that restores them.
-pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64, primary: Option<&Target>) {
-    let missing = match primary {
+pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64, node: Option<&Member>) {
+    let primary = node.and_then(|node| session.view.primary_of(node));
+    if primary.zip(node).is_some_and(|(it, node)| it.has_history_of(node) && !it.has_run_flush()) {
+        return session.print("Its primary has got all its writes, so a restore would add deleted keys.");
+    }
+    let missing = match primary.and_then(Member::replies_at) {
         Some(primary) => count_missing_keys(session, Path::new(&restore.source), primary).await.ok(),
         None => None,
     };
     let lack = match missing {
         Some(0) => return session.print("The cluster has all these keys, so there is nothing to restore."),
-        Some(missing) => {
-            format!("The cluster lacks {} of the {}", format_with_commas(missing), format_keys(keys))
-        }
+        Some(n) => format!("The cluster lacks {} of the {}", format_with_commas(n), format_keys(keys)),
         None => "The cluster may lack some".to_owned(),
     };
     session.print(format!(

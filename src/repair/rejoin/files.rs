@@ -84,8 +84,8 @@ impl Files<'_> {
             let restore =
                 Restore { source: file.writer.name.clone(), seed: seed.unwrap_or_default(), if_lost: false };
             if self.arguments.no_restore || newest.is_some() {
-                let primary = view.member(file.node).and_then(|node| view.primary_of(node)?.replies_at());
-                offer_restore(session, restore, file.writer.keys, primary.filter(|_| newest.is_none())).await;
+                let node = view.member(file.node).filter(|_| newest.is_none());
+                offer_restore(session, restore, file.writer.keys, node).await;
             } else {
                 newest = Some((restore, file.writer.keys));
             }

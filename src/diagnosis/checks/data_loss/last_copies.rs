@@ -117,10 +117,7 @@ pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
 }
 
 fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
-    match node.is_up() {
-        true => node.has_failed_to_save(),
-        false => failed_save(context, node.id) != NeverSeen,
-    }
+    if node.is_up() { node.has_failed_to_save() } else { failed_save(context, node.id) != NeverSeen }
 }
 
 /// The nodes of a shard have the same keys, so their disks fill up together. The disk of a missing node is in doubt if another node
@@ -147,14 +144,9 @@ fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {
 /// Whether a node may have keys that it loses when it has to copy another node. Where the history does not show that, the replies
 /// decide for a replica that replies.
 pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member) -> bool {
-    match judge_last_copy(context, node) {
-        LastCopy::No => false,
-        LastCopy::Unknown => !context
-            .view
-            .primary_of(node)
-            .is_some_and(|primary| primary.has_keys_of(node) && !primary.has_run_flush()),
-        LastCopy::Probable => true,
-    }
+    let copy = judge_last_copy(context, node);
+    let is_old = context.view.primary_of(node).is_some_and(|it| it.has_keys_of(node) && !it.has_run_flush());
+    copy == LastCopy::Probable || (copy == LastCopy::Unknown && !is_old)
 }
 
 /// Whether a node must not simply rejoin: there is evidence that it has such keys, or it is a former primary that may have some.

@@ -65,7 +65,7 @@ pub(in crate::checks) fn last_keys(context: &Context<'_>, id: NodeId) -> Remembe
     )
 }
 
-/// How new the keys of a node were at its last reply. They are listed only while the primary of its shard does not reply.
+/// How new the keys of a node were at its last reply. They are listed only for nodes whose copies the steps compare.
 pub(in crate::checks) fn key_copies(context: &Context<'_>, id: NodeId) -> Remembered<KeyCopies> {
     let replied_at = context.history.key_histories.get(&id).map(|history| history.replied_at);
     remember(context, context.history.times.key_copies.get(&id).copied().zip(replied_at))

@@ -16,13 +16,15 @@ enum Event {
     Kill(&'static str),
     KillBoth,
     Empty(&'static str),
+    /// The primary starts from its file.
+    Load,
     Unlink,
     Freeze,
     /// More than a minute passes.
     Wait,
     RestartExporter,
 }
-use Event::{Empty, Freeze, Kill, KillBoth, RestartExporter, Save, Unlink, Wait};
+use Event::{Empty, Freeze, Kill, KillBoth, Load, RestartExporter, Save, Unlink, Wait};
 
 fn save(cluster: Cluster, name: &str, second: u64) -> Cluster {
     cluster.info(name, "rdb_last_save_time", &second.to_string()).info(name, "rdb_saves", "1")
@@ -48,6 +50,9 @@ fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
             Unlink => {
                 unlinked_at = Some(checked.0.view.polled_at);
                 cluster
+            }
+            Load => {
+                restarted(cluster, "m1", 1000).offset("m1", 5000).info("m1", "second_repl_offset", "5001")
             }
             Wait => cluster,
             Freeze => {
@@ -86,7 +91,7 @@ fn later_save_serves_whichever_node_has_replied_last() {
     let cases: [(&[Event], _); 6] = [
         (&[Save("r1"), Save("m1"), KillBoth], ("m1", false)),
         (&[Save("m1"), Save("r1"), KillBoth], ("r1", false)),
-        (&[Save("m1"), Save("r1"), KillBoth, RestartExporter], ("r1", false)),
+        (&[Save("m1"), Save("r1"), KillBoth, Load, RestartExporter], ("r1", false)),
         (&[Save("r1"), Kill("r1"), Save("m1"), Kill("m1")], ("m1", false)),
         // The node that has run for longer may have saved at its shutdown.
         (&[Save("r1"), Kill("r1"), Kill("m1")], ("m1", true)),
@@ -147,4 +152,14 @@ fn older_file_is_not_restored_into_the_newer_one() {
     let rejoin = checked.shown_commands(CHECK).into_iter().find(|line| line.contains("repair rejoin"));
     assert!(rejoin.is_some_and(|line| line.contains("--no-restore")));
     assert!(checked.shown_commands(CHECK).iter().all(|line| !line.contains("repair restore")));
+}
+
+#[test]
+fn file_of_a_replica_is_a_decision_only_if_it_may_be_newer_than_the_loaded_one() {
+    for (first, last, is_decision) in [("r1", "m1", false), ("m1", "r1", true)] {
+        let steps =
+            play(with_rdb_files(), &[Save(first), Save(last), Kill("r1"), Load]).shown_steps("node_failed");
+        assert!(steps.iter().any(|step| step.contains("rejoin")), "{steps:#?}");
+        assert_eq!(steps.last().unwrap().starts_with("Decide"), is_decision, "{steps:#?}");
+    }
 }

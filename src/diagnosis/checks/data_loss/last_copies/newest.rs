@@ -75,6 +75,12 @@ pub(super) fn is_outdated_file(context: &Context<'_>, primary: &Member) -> bool 
     }
 }
 
+/// Whether a stopped node has saved before the RDB file from which a primary has started. Its rejoin notices a later save.
+pub(super) fn has_older_file(context: &Context<'_>, node: &Member, primary: &Member) -> bool {
+    let files = find_copies(context, primary).file.zip(find_copies(context, node).file);
+    context.view.is_stopped(node) && !primary.has_aof() && files.is_some_and(|(new, old)| is_later(new, old))
+}
+
 /// The winner of a split brain that has failed since, unless a replica must replace it.
 pub(in crate::checks) fn find_failed_winner<'a>(context: &Context<'a>, loser: &Member) -> Option<&'a Member> {
     let winner = find_winner(context.view, loser).filter(|it| !context.view.is_running(it));

@@ -1,7 +1,9 @@
 //! Whether the saved keys of a node are restored, left to a decision, or of no use, and the figures for that decision.
 
-use super::losses::{self, count_keys, find_receiver, has_missed_loss_of_slots, may_have_missed_deletion};
-use super::newest::{Newest, compare_with_primary, find_failed_winner, find_persistence, is_outdated_file};
+use super::losses::{
+    count_keys, find_receiver, has_missed_loss_of_slots, may_have_missed_deletion, observe, prove_loss,
+};
+use super::newest::{self, Newest, compare_with_primary, find_persistence, has_older_file, is_outdated_file};
 use crate::checks::framework::remembered::{absence, measure_own_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
@@ -11,11 +13,11 @@ use crate::shard::{is_claimant, is_serving};
 
 /// The role that decides on the restore of a saved node; `None` leaves that to the person.
 pub(super) fn choose_role(context: &Context<'_>, node: &Member) -> Option<&'static str> {
-    if has_missed_loss_of_slots(context, node) || losses::prove_loss(context, node).is_some() {
+    if has_missed_loss_of_slots(context, node) || prove_loss(context, node).is_some() {
         return Some(role::MISSED_LOSS);
     }
     let has_own_writes = matches!(absence(context, node.id), Seen { value, .. } if value.has_own_writes);
-    let winner = node.owns_slots().then(|| find_failed_winner(context, node)).flatten();
+    let winner = node.owns_slots().then(|| newest::find_failed_winner(context, node)).flatten();
     let files = winner.map(|winner| find_persistence(context, winner));
     match compare_with_primary(context, node) {
         _ if files == Some(Persistence::Nothing) => Some(role::RESTORED_IF_LOST),
@@ -45,7 +47,7 @@ fn has_only_known_writes(context: &Context<'_>, node: &Member) -> bool {
     node.primary == Some(receiver.id)
         && receiver.owns_slots()
         && seconds_since_last_reply(context, node.id).is_some()
-        && !losses::observe(context, node, receiver).has_restarted
+        && (!observe(context, node, receiver).has_restarted || has_older_file(context, node, receiver))
 }
 
 /// Whether another shard claims slots of a node with the same epoch. Either of the two can then lose the keys of these slots.
@@ -67,10 +69,8 @@ pub(super) fn describe_stakes(context: &Context<'_>, node: &Member) -> String {
     if let Seen { value, .. } = absence(context, node.id)
         && value.missed_deletes > 0
     {
-        text += &format!(
-            ", and has missed about {} so far",
-            format_count(value.missed_deletes, "delete command")
-        );
+        let deletes = format_count(value.missed_deletes, "delete command");
+        text += &format!(", and has missed about {deletes} so far");
     }
     text
 }
