@@ -91,7 +91,7 @@ fn later_save_serves_whichever_node_has_replied_last() {
     let cases: [(&[Event], _); 6] = [
         (&[Save("r1"), Save("m1"), KillBoth], ("m1", false)),
         (&[Save("m1"), Save("r1"), KillBoth], ("r1", false)),
-        (&[Save("m1"), Save("r1"), KillBoth, Load, RestartExporter], ("r1", false)),
+        (&[Save("m1"), Save("r1"), KillBoth, RestartExporter], ("r1", false)),
         (&[Save("r1"), Kill("r1"), Save("m1"), Kill("m1")], ("m1", false)),
         // The node that has run for longer may have saved at its shutdown.
         (&[Save("r1"), Kill("r1"), Kill("m1")], ("m1", true)),

@@ -226,7 +226,6 @@ fn start_atomic_migration(stage: &Stage) -> Result<(), &'static str> {
     Ok(())
 }
 
-/// Slot 0 gets another owner, where a client then writes one of its keys again.
 /// The first primary restarts with a key that its new owner does not have.
 fn load_keys_of_another_primary(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, primaries());
@@ -252,6 +251,7 @@ fn load_keys_of_another_primary(name: &'static str) -> Outcome {
     stage.finish()
 }
 
+/// Slot 0 gets another owner, where a client then writes one of its keys again.
 fn move_slot_without_keys(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, primaries());
     let hides_keys = name.ends_with("server_hides_the_keys");
