@@ -253,9 +253,10 @@ fn every_step_on_a_host_has_an_action_of_the_table() {
 }
 
 /// Situations that are repaired in a configuration file or an application, which only the reader knows.
-const OUTSIDE_OF_SERVERS: [&str; 11] = [
+const OUTSIDE_OF_SERVERS: [&str; 12] = [
     "authority_as_certificate",
     "certificate_not_trusted",
+    "certificate_without_names",
     "client_certificate_rejected",
     "internal_addresses",
     "missing_command",

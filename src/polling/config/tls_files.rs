@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use rustls::RootCertStore;
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, SubjectPublicKeyInfoDer};
 use rustls::sign::CertifiedKey;
 
 use super::paths::describe_path;
@@ -86,14 +86,29 @@ pub fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
 /// # Errors
 /// A file cannot be used, or they do not belong together.
 pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
-    CertifiedKey::from_der(certificates(cert_file)?, key(key_file)?, &crypto_provider()).map_err(|error| {
-        let (cert_file, key_file) = (describe_path(cert_file), describe_path(key_file));
-        match error {
-            rustls::Error::InconsistentKeys(_) => format!("{key_file}: does not match the first certificate in {cert_file}"),
-            rustls::Error::InvalidCertificate(error) => format!("{cert_file}: the certificate is damaged, or not of X.509 version 3 ({error})"),
-            _ => format!("{key_file}: the key is damaged, or none of RSA with 2048 to 4096 bits, P-256, P-384 and Ed25519"),
-        }
-    })
+    let (chain, key) = (certificates(cert_file)?, key(key_file)?);
+    let (cert_file, key_file) = (describe_path(cert_file), describe_path(key_file));
+    let key = crypto_provider().key_provider.load_private_key(key).map_err(|_| {
+        format!(
+            "{key_file}: the key is damaged, or none of RSA with 2048 to 4096 bits, P-256, P-384 and Ed25519"
+        )
+    })?;
+    let public_key = chain
+        .first()
+        .and_then(read_public_key)
+        .ok_or_else(|| format!("{cert_file}: the certificate is damaged"))?;
+    if key.public_key().is_some_and(|own| own != public_key) {
+        return Err(format!("{key_file}: does not match the first certificate in {cert_file}"));
+    }
+    Ok(CertifiedKey::new(chain, key))
+}
+
+/// The public key in a certificate of any version. The parser of rustls refuses X.509 version 1.
+pub(crate) fn read_public_key<'a>(
+    certificate: &'a CertificateDer<'_>,
+) -> Option<SubjectPublicKeyInfoDer<'a>> {
+    let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
+    Some(parsed.tbs_certificate.subject_pki.raw.into())
 }
 
 /// Makes a store of certificate authorities to trust.

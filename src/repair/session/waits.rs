@@ -54,7 +54,11 @@ impl Session {
                 |error: &QueryError| matches!(error, QueryError::Unsupported(_) | QueryError::Tls(_));
             if Instant::now() >= end || view.query_errors.iter().all(is_lasting) {
                 let errors = view.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
-                return Err(RepairError::Unreachable(join_first(errors, 3)));
+                let causes = view.failed_seeds.iter().map(|seed| seed.cause);
+                let advice =
+                    causes.filter(|cause| cause.is_tls_setup_failure()).find_map(|cause| cause.advice());
+                let advice = advice.map(|text| format!("\nTo connect, {text}")).unwrap_or_default();
+                return Err(RepairError::Unreachable(join_first(errors, 3) + &advice));
             }
             progress.report(|| "Waiting for a node to reply.".to_owned());
             sleep(PAUSE).await;

@@ -39,6 +39,8 @@ pub enum ErrorCause {
     AuthorityAsCertificate,
     /// The server's certificate is for another name.
     WrongCertificateName,
+    /// The server's certificate has no subject alternative name. One of X.509 version 1 cannot have any.
+    CertificateWithoutNames,
     /// No trusted authority has signed the server's certificate.
     UnknownAuthority,
     /// The exporter does not trust the server's certificate for another reason than its dates.
@@ -127,6 +129,7 @@ impl ErrorCause {
             Self::UnusableTlsFile
                 | Self::AuthorityAsCertificate
                 | Self::WrongCertificateName
+                | Self::CertificateWithoutNames
                 | Self::UnknownAuthority
                 | Self::UntrustedCertificate
         )
@@ -178,6 +181,13 @@ impl ErrorCause {
             Self::AuthorityAsCertificate => {
                 "set --cluster.tls.insecure-skip-verify, or tls.insecure_skip_verify of the cluster: the server's certificate \
                  is that of a certificate authority (CA:TRUE), which the exporter cannot verify"
+            }
+            Self::CertificateWithoutNames => {
+                "set --cluster.tls.insecure-skip-verify, or tls.insecure_skip_verify of the cluster: the server's certificate \
+                 is of X.509 version 1 or has no subject alternative name, so it cannot be verified. Or issue it again with \
+                 your files and addresses: echo subjectAltName=IP:10.0.0.1,DNS:redis.example > names.ext && \
+                 openssl x509 -x509toreq -in redis.crt -signkey redis.key | \
+                 openssl x509 -req -CA ca.crt -CAkey ca.key -CAcreateserial -days 365 -extfile names.ext -out new.crt"
             }
             Self::WrongCertificateName => {
                 "set tls.server_name of the cluster to a name in the server's certificate"

@@ -93,6 +93,7 @@ fn read_certificate_cause(text: &str) -> ErrorCause {
         _ if text.contains("certificate expired") => ErrorCause::CertificateExpired,
         _ if has_any(text, &["expired", "Expired", "not valid yet", "NotValidYet"]) => ErrorCause::TlsFailed,
         _ if text.contains("CaUsedAsEndEntity") => ErrorCause::AuthorityAsCertificate,
+        _ if text.contains("UnsupportedCertVersion") => ErrorCause::CertificateWithoutNames,
         _ if text.contains("not valid for name") => ErrorCause::WrongCertificateName,
         _ if has_any(text, &["UnknownIssuer", "BadSignature"]) => ErrorCause::UnknownAuthority,
         _ => ErrorCause::UntrustedCertificate,

@@ -206,6 +206,9 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
         ErrorCause::AuthorityAsCertificate => {
             ("authority_as_certificate", format!("{untrusted} {consequence}"))
         }
+        ErrorCause::CertificateWithoutNames => {
+            ("certificate_without_names", format!("{untrusted} {consequence}"))
+        }
         _ if cause.is_tls_setup_failure() => {
             ("certificate_not_trusted", format!("{untrusted} {consequence}"))
         }

@@ -49,13 +49,28 @@ pub(in crate::query) fn classify_tls_error(error: &Error) -> ClassifiedError {
         ) => ErrorCause::ClientCertificateRejected,
         _ => ErrorCause::TlsFailed,
     };
-    QueryError::Tls(error.to_string()).with_cause(cause)
+    let text = match cause {
+        ErrorCause::CertificateWithoutNames => {
+            "invalid peer certificate: it is of X.509 version 1, or has no subject alternative name"
+                .to_owned()
+        }
+        _ => error.to_string(),
+    };
+    QueryError::Tls(text).with_cause(cause)
 }
 
 fn classify_certificate_error(error: &CertificateError) -> ErrorCause {
     match error {
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => ErrorCause::CertificateExpired,
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => ErrorCause::TlsFailed,
+        CertificateError::NotValidForNameContext { presented, .. } if presented.is_empty() => {
+            ErrorCause::CertificateWithoutNames
+        }
+        CertificateError::Other(OtherError(other))
+            if other.downcast_ref() == Some(&webpki::Error::UnsupportedCertVersion) =>
+        {
+            ErrorCause::CertificateWithoutNames
+        }
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
             ErrorCause::WrongCertificateName
         }

@@ -4,9 +4,15 @@ use std::sync::Arc;
 
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::crypto::{
+    WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+    verify_tls13_signature_with_raw_key,
+};
+use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
+use webpki::RawPublicKeyEntity;
+
+use crate::config::tls_files::read_public_key;
 
 /// Verifies certificates as usual, and also accepts the host name of a seed where a node is connected to by address.
 #[derive(Debug)]
@@ -15,6 +21,16 @@ pub(super) struct NodeVerifier {
     pub(super) by_authority: Option<Arc<WebPkiServerVerifier>>,
     pub(super) seed_names: Vec<ServerName<'static>>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl NodeVerifier {
+    /// Without verification, only the key in a certificate matters, and not its version.
+    fn find_unverified_key<'a>(
+        &self,
+        certificate: &'a CertificateDer<'_>,
+    ) -> Option<SubjectPublicKeyInfoDer<'a>> {
+        self.by_authority.is_none().then(|| read_public_key(certificate))?
+    }
 }
 
 impl ServerCertVerifier for NodeVerifier {
@@ -42,7 +58,17 @@ impl ServerCertVerifier for NodeVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        let Some(key) = self.find_unverified_key(certificate) else {
+            return verify_tls12_signature(message, certificate, signature, &self.algorithms);
+        };
+        // rustls has no function for a bare key in TLS 1.2, where a scheme stands for several algorithms.
+        let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
+        let schemes = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signature.scheme);
+        let mut algorithms = schemes.flat_map(|(_, algorithms)| *algorithms);
+        match algorithms.any(|it| key.verify_signature(*it, message, signature.signature()).is_ok()) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
     }
 
     fn verify_tls13_signature(
@@ -51,7 +77,10 @@ impl ServerCertVerifier for NodeVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        match self.find_unverified_key(certificate) {
+            Some(key) => verify_tls13_signature_with_raw_key(message, &key, signature, &self.algorithms),
+            None => verify_tls13_signature(message, certificate, signature, &self.algorithms),
+        }
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

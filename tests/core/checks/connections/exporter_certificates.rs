@@ -9,6 +9,7 @@ use crate::common::simulated_cluster::Cluster;
 fn steps_change_only_the_settings_of_the_exporter() {
     for (error, setting) in [
         ("invalid peer certificate: Other(OtherError(CaUsedAsEndEntity))", "insecure_skip_verify"),
+        ("invalid peer certificate: Other(OtherError(UnsupportedCertVersion))", "insecure_skip_verify"),
         ("invalid peer certificate: UnknownIssuer", "ca_file"),
         ("invalid peer certificate: NotValidForName", "server_name"),
         ("received fatal alert: CertificateRequired", "cert_file"),
