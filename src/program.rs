@@ -41,11 +41,16 @@ const EXPORTED: [(&str, &str); 8] = [
 
 /// Runs the command that the arguments of the process name.
 pub fn main() -> ExitCode {
-    let cli = match Cli::definition().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
-        Ok(cli) => cli,
-        // `--help` and `--version` are errors for clap too.
-        Err(error) => return print_usage(error),
-    };
+    let mut cli =
+        match Cli::definition().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
+            Ok(cli) => cli,
+            // `--help` and `--version` are errors for clap too.
+            Err(error) => return print_usage(error),
+        };
+    // `check -` is short for `check --from -`.
+    if let Some(Subcommand::Check(check)) = &mut cli.command {
+        check.from.extend(check.seeds.seeds.extract_if(.., |seed| seed == "-").map(Into::into));
+    }
     match &cli.command {
         Some(Subcommand::Metrics) => print_page(include_str!("../docs/reference/metrics.md")),
         Some(Subcommand::Checks) => {

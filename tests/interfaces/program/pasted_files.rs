@@ -117,3 +117,10 @@ fn errors_and_json_have_no_control_characters() {
     let (_, json) = check(dir.path(), &["--from", "-", "--format", "json"], &text);
     assert!(json.contains("host\\u009b\\u202e") && !json.contains(['\u{9b}', '\u{202e}']), "{json}");
 }
+
+#[test]
+fn ratio_of_fragmentation_is_derived_from_the_bytes() {
+    let text = "# Memory\nused_memory:800000000\nused_memory_rss:3400000000\nmaxmemory:0\n";
+    let (_, report) = check(Path::new("."), &["-"], text);
+    assert!(report.contains(" fragmentation_") && report.contains("4.25"), "{report}");
+}

@@ -82,5 +82,9 @@ fn write_fields(parts: &[Part], kind: ReplyKind) -> Option<String> {
     if let (Some(resident), Some(used), None) = (resident, used, fields.get("mem_fragmentation_bytes")) {
         lines.push(format!("mem_fragmentation_bytes:{}", resident.saturating_sub(used)));
     }
+    if let (Some(resident), Some(used @ 1..), None) = (resident, used, fields.get("mem_fragmentation_ratio"))
+    {
+        lines.push(format!("mem_fragmentation_ratio:{:.2}", resident as f64 / used as f64));
+    }
     Some(lines.join("\r\n") + "\r\n")
 }
