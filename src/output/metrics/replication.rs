@@ -34,8 +34,7 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "node_replication_lag_seconds",
         "Age of the replica's data: the time since the primary was at the offset that the replica has now. \
-         The exporter looks back at most 120 polls, so the real age can be higher. Absent in the first \
-         poll of a replica that lags",
+         Absent if the data is older than the polls show, as after a start of the exporter",
         KnownNode(|result, index| Some(lag(result, index)?.known_seconds()?.into())),
     ),
     Metric::gauge(

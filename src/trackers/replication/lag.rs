@@ -45,8 +45,14 @@ impl ReplicationTracker {
         }
         self.progress.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_primary()));
         let (mut lags, mut details) = (Vec::new(), Vec::new());
+        self.offsets.values_mut().for_each(|series| series.replica_offset = None);
         for member in &view.members {
             let measured = self.compute_lag(view, member);
+            if let Some((_, OffsetSample { offset, .. })) = measured.filter(|(lag, _)| !lag.is_older)
+                && let Some(primary) = member.primary.and_then(|id| self.offsets.get_mut(&id))
+            {
+                primary.replica_offset = Some(primary.replica_offset.unwrap_or(offset).min(offset));
+            }
             lags.push(measured.map(|(lag, _)| lag));
             details.push(self.follow_replica(view, member, measured));
         }
@@ -175,16 +181,16 @@ pub struct ReplicationLag {
 }
 
 impl ReplicationLag {
-    /// The age; `None` if the polls show nothing about it yet.
+    /// The age; `None` if the polls show only a lower limit.
     #[doc(hidden)]
     pub fn known_seconds(&self) -> Option<f64> {
-        (!self.is_older || self.seconds >= 1.0).then_some(self.seconds)
+        (!self.is_older).then_some(self.seconds)
     }
 
     /// The age for people: `12 s`, `more than 10 min`.
     fn format_age(&self) -> Option<String> {
-        let age = format_seconds(self.known_seconds()?);
-        Some(if self.is_older { format!("more than {age}") } else { age })
+        let age = format_seconds(self.seconds);
+        if self.is_older { (self.seconds >= 1.0).then(|| format!("more than {age}")) } else { Some(age) }
     }
 }
 

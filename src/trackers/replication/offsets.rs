@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use crate::model::time::MonotonicTime;
 use crate::{MIN_RATE_WINDOW, RATE_WINDOW};
 
-/// Samples kept per node: enough for the age of a lag of up to ten minutes at the default poll interval.
+/// Samples kept per node: ten minutes at the default poll interval.
 const MAX_SAMPLES: usize = 120;
 
 /// Share by which the write rate must differ from the settled one to replace it.
@@ -22,6 +22,8 @@ pub(super) struct OffsetSample {
 pub(super) struct OffsetSeries {
     pub(super) replid: String,
     samples: VecDeque<OffsetSample>,
+    /// The lowest offset of a replica whose age was known in the last poll.
+    pub(super) replica_offset: Option<u64>,
     /// A rate that was measured lately and is close to the present one. A limit that is compared with it does not flap.
     pub(super) settled_rate: Option<f64>,
 }
@@ -34,7 +36,11 @@ impl OffsetSeries {
             replid.clone_into(&mut self.replid);
         }
         if self.samples.len() == MAX_SAMPLES {
-            self.samples.pop_front();
+            // The two samples around the offset of a replica keep its age known for longer.
+            let is_needed = self
+                .replica_offset
+                .is_some_and(|it| (self.samples[0].offset..self.samples[1].offset).contains(&it));
+            self.samples.remove(if is_needed { 2 } else { 0 });
         }
         self.samples.push_back(sample);
         let rate = self.rate();
@@ -123,6 +129,14 @@ mod tests {
             track.push("a", OffsetSample { at: at(*seconds), offset: *offset });
         }
         track
+    }
+
+    #[test]
+    fn age_of_a_stopped_replica_stays_known_beyond_the_kept_samples() {
+        let mut track = OffsetSeries { replica_offset: Some(1000), ..OffsetSeries::default() };
+        (0..500).for_each(|poll| track.push("a", OffsetSample { at: at(poll as f64), offset: poll * 100 }));
+        assert!(!track.starts_after(1000) && track.starts_after(999));
+        assert_eq!((lag_seconds(&track, 1000, at(500.0), 1), track.samples.len()), (490.0, MAX_SAMPLES));
     }
 
     #[test]

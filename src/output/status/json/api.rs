@@ -149,7 +149,7 @@ fn node_to_json(facts: NodeFacts<'_>) -> Json {
         "memory_limit_bytes": facts.memory_limit,
         "replication_offset_bytes": facts.replication.and_then(|replication| replication.offset),
         "replication_lag_bytes": facts.lag.map(|lag| lag.bytes),
-        "replication_lag_seconds": facts.lag.map(|lag| lag.seconds),
+        "replication_lag_seconds": facts.lag.and_then(|lag| lag.known_seconds()),
         "replication_link": link,
         "bus_messages_sent_per_second": facts.bus_messages_per_second,
     })

@@ -7,6 +7,7 @@ use crate::checks::impact::shares::{
     judge_of_busy_cluster, lose_first_shard, under_load, without_full_coverage,
 };
 use crate::common::html_page::Page;
+use crate::common::scenario::true_metrics::read_metric;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands};
 use crate::common::simulated_cluster::Cluster;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
@@ -101,10 +102,14 @@ fn full_memory_has_the_steps_for_refused_writes() {
 }
 
 #[test]
-fn lag_beyond_the_kept_polls_is_not_shown_as_exact() {
-    let stuck = |seconds| idle(seconds).offset("m1", 1000 + seconds * 100_000).offset("r1", 1000);
-    for (seconds, lag) in [(60, "6.0 MB (60 s) behind"), (700, "70.0 MB (more than 10 min) behind")] {
+fn age_of_a_lag_is_exact_only_if_the_polls_have_seen_it_begin() {
+    for (seconds, offset, lag) in
+        [(700, 1000, "70.0 MB (12 min) behind"), (60, 999, "6.0 MB (more than 60 s) behind")]
+    {
+        let stuck = |seconds| idle(seconds).offset("m1", 1000 + seconds * 100_000).offset("r1", offset);
         let checked = poll_until(seconds, stuck);
+        let age = read_metric(&checked.0, "node_replication_lag_seconds", Some("10.0.0.4:6379"));
+        assert_eq!(age.is_some(), offset == 1000);
         assert!(headline(&checked).contains(lag), "{}", headline(&checked));
         assert!(page(&checked).id("shards").unwrap().text.contains(lag));
     }
