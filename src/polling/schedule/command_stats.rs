@@ -99,7 +99,8 @@ impl CommandStatsSchedule {
     fn add_signs(&mut self, now: Signs) {
         let last = self.last.replace(now);
         let has_new_errors = last.is_none_or(|last| measure_growth(now.errors, last.errors) != Some(0));
-        if has_new_errors {
+        // The rates of requests begin again with a new role.
+        if has_new_errors || last.is_some_and(|last| last.is_replica != now.is_replica) {
             self.read_until = now.at.plus(READING_TIME);
         }
         let (replicas, complete_at) = self.replicas;
@@ -118,8 +119,7 @@ impl CommandStatsSchedule {
         self.is_due |= now.has_open_slot && !now.is_replica;
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
         // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
-        self.is_due |=
-            now.handover_requests != last.handover_requests || (last.is_replica && !now.is_replica);
+        self.is_due |= now.handover_requests != last.handover_requests || last.is_replica != now.is_replica;
         // Those of DUMP show whether somebody has saved a former primary before its sync.
         self.is_due |= now.is_link_up && !last.is_link_up;
         let seconds = now.at.seconds_since(last.at);
@@ -196,14 +196,14 @@ mod tests {
     }
 
     #[test]
-    fn is_due_once_after_a_request_for_a_handover_and_after_a_promotion() {
+    fn is_due_once_after_a_request_for_a_handover_and_for_a_while_after_a_promotion() {
         let mut schedule = CommandStatsSchedule::default();
         let due = (0..20).filter(|poll| {
             let (at, handover_requests) = (MonotonicTime(poll * 5_000_000), u64::from(*poll >= 10));
             schedule.add_signs(Signs { at, handover_requests, is_replica: *poll < 15, ..Signs::default() });
             schedule.is_due
         });
-        assert!(due.skip(4).eq([10, 15]));
+        assert!(due.skip(4).eq([10, 15, 16, 17, 18]));
     }
 
     #[test]

@@ -29,6 +29,9 @@ pub(super) struct Counters {
     readings: Readings<Reading>,
     /// The successful requests up to the last of them.
     counted: f64,
+    /// The readings before a handover, and the successful requests per second then, until the next counts by command.
+    before_handover: Option<(Readings<Reading>, f64)>,
+    has_missed_poll: bool,
     /// Those of every reply.
     processed: Readings<Processed>,
     replied_at: MonotonicTime,
@@ -51,6 +54,7 @@ impl Counters {
         limits: &Limits,
     ) {
         self.drop_outdated_readings(snapshot, reading);
+        self.count_since_handover(snapshot, reading, baseline);
         let (total, last_reply) =
             (self.requests.successful_total, std::mem::replace(&mut self.replied_at, snapshot.queried_at));
         let previous = self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
@@ -77,6 +81,7 @@ impl Counters {
     pub(super) fn start_poll(&mut self) {
         let requests = &mut self.requests;
         (requests.latest, requests.since_last_reply, requests.redirects) = (None, None, None);
+        self.has_missed_poll = self.activity.is_none();
         (self.step, self.activity) = (None, None);
     }
 
@@ -96,6 +101,16 @@ impl Counters {
     /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
     fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &Reading) {
         let continuity = self.readings.follow(snapshot);
+        let has_other_role = self
+            .readings
+            .last()
+            .is_some_and(|last| last.processed.is_primary != reading.processed.is_primary);
+        if continuity != Continuity::Continued {
+            self.before_handover = None;
+        } else if has_other_role && !self.has_missed_poll {
+            let rate = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
+            self.before_handover = Some((self.readings.clone(), rate));
+        }
         if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
             self.readings.clear();
             self.processed.clear();
@@ -104,7 +119,28 @@ impl Counters {
         } else if continuity == Continuity::Continued {
             return;
         }
-        self.counted = self.requests.successful_total;
+        if self.before_handover.is_none() {
+            self.counted = self.requests.successful_total;
+        }
+    }
+
+    /// Counts the requests across a change of the role, as if the node had kept its role. Both nodes run each write of their shard,
+    /// so the former primary counts all writes of that time, and each node counts its own reads.
+    fn count_since_handover(&mut self, snapshot: &NodeSnapshot, reading: &Reading, baseline: &Baseline) {
+        let Some((readings, rate)) = &self.before_handover else { return };
+        let Some((span, last)) = readings.since_last(snapshot.queried_at) else { return };
+        let mut now = reading.clone();
+        now.processed.is_primary = last.processed.is_primary;
+        let mut estimate = 0.0;
+        if now.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
+            let most = if now.processed.is_primary { rate * span.seconds } else { f64::INFINITY };
+            estimate = now.processed.estimate_requests_since(last.processed, span).min(most).floor();
+        } else {
+            let rates = measure_requests(&now.measure_growth_since(last, span, &[]), &baseline.commands);
+            self.counted += (rates.successful * span.seconds).round().max(0.0);
+            self.before_handover = None;
+        }
+        self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate);
     }
 
     /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.

@@ -30,7 +30,7 @@ const SEGMENT_BYTES: f64 = 1400.0;
 /// The counters in one reply that show how many requests ran, as far as INFO alone does.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Processed {
-    is_primary: bool,
+    pub(super) is_primary: bool,
     commands: u64,
     exporter_commands: u64,
     /// Those of them that were PINGs between polls.

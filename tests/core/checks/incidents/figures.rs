@@ -5,6 +5,7 @@ use serde_json::{Value as Json, json};
 use super::{Each, Shop, USUAL, find_only_incident, to_seconds};
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::{failed, restarted};
+use crate::common::scenario::CheckedPoll;
 use crate::common::simulated_cluster::Cluster;
 
 fn find_affected(incident: &Json) -> [f64; 2] {
@@ -176,4 +177,17 @@ fn lost_keys_are_counted() {
     let incident = find_only_incident(&shop.poll(emptied, &USUAL, &USUAL, 6));
     assert!(keys > Some(1000));
     assert_eq!(incident["lost_keys"], json!({ "count": keys, "basis": "estimated" }));
+}
+
+#[test]
+fn handover_loses_no_request_and_counts_none_twice() {
+    let mut shop = Shop::open();
+    let count =
+        |checked: CheckedPoll| checked.0.history.requests.iter().map(|it| it.successful_total).sum::<f64>();
+    let before = count(shop.serve(1));
+    for polls in 1..4 {
+        shop.traffic.count_on("r1", &USUAL);
+        let checked = shop.poll(shop.healthy.clone().promote("r1"), &USUAL[1..], &USUAL, 1);
+        assert_eq!(count(checked) - before, 1500.0 * f64::from(polls));
+    }
 }
