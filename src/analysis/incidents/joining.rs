@@ -10,6 +10,7 @@ use super::timeline::Entry;
 use super::{PollFacts, UrgentFinding};
 use crate::alerts::RecordQuery;
 use crate::checks::{Check, CheckResult, find_check};
+use crate::model::cluster_view::Member;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 
@@ -27,6 +28,8 @@ pub(super) enum Relation {
     Problem,
     /// They are in the same group.
     Group,
+    /// The finding harms clients while the record counts failures. Those of one time cannot be divided between two records.
+    Overlap,
 }
 
 impl Incident {
@@ -38,6 +41,9 @@ impl Incident {
         poll: &PollFacts<'_>,
     ) -> Option<Relation> {
         let now = poll.view.polled_at;
+        if self.harm.is_ongoing() && self.may_cause_failures(poll) && is_harmful_now(new, poll) {
+            return Some(Relation::Overlap);
+        }
         if all.iter().any(|other| new.shares_group(other) && self.has_young(other, now)) {
             return Some(Relation::Group);
         }
@@ -107,6 +113,13 @@ impl Incident {
     }
 }
 
+/// The first finding about a missing owner comes before any that reports its harm.
+fn is_harmful_now(new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
+    let (check, shard) = (new.result.check, new.finding.subject.shard_in(poll.view));
+    let is_missing = |owner: &Member| shard.is_none_or(|shard| *shard == *owner.shard) && !owner.is_up();
+    check.hurts_clients || (check.follows_absences() && poll.view.owners().any(is_missing))
+}
+
 fn relate_by_cause(
     new: &UrgentFinding<'_>,
     check: &Check,
@@ -146,8 +159,8 @@ pub(super) fn gather_groups(
 ) {
     let now = poll.view.polled_at;
     let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
-    // The record that people know, or that counts the harm, takes the findings of the others.
-    open.sort_by_key(|incident| (incident.first_alert.is_none(), !incident.harm.is_ongoing()));
+    // The record that counts the harm, or that people know, takes the findings of the others.
+    open.sort_by_key(|incident| (!incident.harm.is_ongoing(), incident.first_alert.is_none()));
     for carrier in all.iter().filter(|urgent| urgent.finding.carries_group) {
         let group = Vec::from_iter(all.iter().filter(|urgent| carrier.shares_group(urgent)));
         let mut holders = open.iter_mut().filter(|it| group.iter().any(|urgent| it.has_young(urgent, now)));

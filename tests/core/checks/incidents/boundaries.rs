@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use super::{
     Each, Shop, USUAL, find_only_incident, list_incidents, list_kinds, list_records_without_alert, to_seconds,
 };
+use crate::checks::impact::shares::without_full_coverage;
 use crate::checks::timeline::{Timeline, failed, restarted};
 use crate::common::scenario::CheckedPoll;
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -225,4 +226,27 @@ fn findings_that_become_a_group_later_move_into_one_record() {
     let together = shop.poll(shop.healthy.clone().split(&["r1", "r2"]), &USUAL, &USUAL, 16);
     let count_open = |checked| list_incidents(checked).iter().filter(|it| it["ended_at"].is_null()).count();
     assert_eq!([&apart, &together].map(count_open), [2, 1]);
+}
+
+#[test]
+fn faults_that_overlap_share_a_record_with_the_time_of_both() {
+    let full = [USUAL[0], Each::Rejected("set", "OOM", 30.0)];
+    // In polls: while the other shards are full, and while the first one is dead.
+    for (is_full, is_dead) in [(0..14, 6..20), (6..20, 0..14), (0..20, 4..16)] {
+        let mut shop = Shop::open();
+        shop.healthy = without_full_coverage(shop.healthy.clone());
+        for poll in 0..20 {
+            let (mut cluster, mut first) = (shop.healthy.clone(), &USUAL[..]);
+            if is_dead.contains(&poll) {
+                let stop = if poll < is_dead.start + 3 { Cluster::kill } else { failed };
+                (cluster, first) = (without_full_coverage(stop(stop(cluster, "m1"), "r1")), &[]);
+            }
+            shop.poll(cluster, first, if is_full.contains(&poll) { &full } else { &USUAL }, 1);
+        }
+        let records = shop.serve(10).0.incidents;
+        let times =
+            Vec::from_iter(records.iter().map(|it| (it.harm.affected_seconds, it.harm.unserved_seconds)));
+        assert!(matches!(times[..], [(95.0..=105.0, _)]), "{is_full:?} {times:?}");
+        assert_eq!(times[0].1, 5.0 * is_dead.count() as f64);
+    }
 }
