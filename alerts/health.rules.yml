@@ -470,8 +470,8 @@ groups:
         labels: { check: epoch_collision }
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when a part of the memory of a node is in swap. The
-      # resident memory (RSS) of the node is then less than limits.swapping_ratio (default 0.9) of its used memory.
+      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when the resident memory (RSS) of a node is less than
+      # limits.swapping_ratio (default 0.9) of its used memory. The rest is in swap, or was allocated and never written.
       # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
       # Hold: 5m, unless checks.memory_swapping.hold is set.
       # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
@@ -480,12 +480,12 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
             or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_swapping"})[10m:15s])) == 1
         labels: { check: memory_swapping }
-        annotations: { summary: "Memory swapped out: commands on a node wait for the disk.", <<: *shared }
+        annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has four possible reasons:
-      # - A primary stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and node_stalled
-      #   has their fixes.
+      # - A node with clients stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and
+      #   node_stalled has their fixes.
       # - Many replies are much slower than usual for this node.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.

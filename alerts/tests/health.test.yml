@@ -300,7 +300,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterMemorySwapping, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterMemorySwapping, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: memory_swapping, priority: P2, severity: warning },
-          exp_annotations: { summary: "Memory swapped out: commands on a node wait for the disk.", description: "orders: About memory_swapping.", headline: H., finding: F., first_step: S.,
+          exp_annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", description: "orders: About memory_swapping.", headline: H., finding: F., first_step: S.,
             runbook_url: "http://rce:19121/runbooks/memory_swapping", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterEvictionPressure, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterEvictionPressure, exp_alerts: [{

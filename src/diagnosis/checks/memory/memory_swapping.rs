@@ -1,7 +1,7 @@
-//! Part of a node's memory is swapped out: it uses much more memory than is resident, so its fragmentation ratio is below
+//! Part of a node's memory may be swapped out: it uses much more memory than is resident, so its fragmentation ratio is below
 //! the limit. The ratio is not meaningful if the node uses less than `swapping_used_bytes`. While a node loads, memory is
 //! allocated before it is filled, so the result is unknown. Neither does the part of the replication backlog count that was
-//! never written: before Redis 7.0, all of it is allocated at once.
+//! never written: before Redis 7.0, all of it is allocated at once. INFO does not show other pages that were never written.
 
 use std::cmp::Reverse;
 
@@ -12,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     code: "memory_swapping",
     severity: Severity::P2,
     hold: minutes(5),
-    summary: "Memory swapped out: commands on a node wait for the disk.",
+    summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     explains: &["node_slow"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
@@ -38,7 +38,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Clear;
     }
     let summary = format!(
-        "Memory swapped out on {node}: only {} of {} are resident (ratio {ratio:.2}, less than {limit:.2}).",
+        "Memory not resident on {node}: only {} of {} are in RAM (ratio {ratio:.2}, less than {limit:.2}). \
+         The rest is in swap, or was never written.",
         format_bytes(resident),
         format_bytes(used)
     );

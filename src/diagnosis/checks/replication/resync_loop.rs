@@ -172,9 +172,9 @@ fn describe_cause(short: Option<u64>, failing: Option<&Member>, is_cut_off: bool
     match (short.map(format_bytes), failing) {
         _ if is_cut_off => format!(", because the primary {CUT_OFF}."),
         (Some(limit), Some(_)) => format!(", probably because the primary {CUT_OFF} ({limit})."),
-        (Some(_), None) => ", because a link breaks for longer than the backlog lasts.".to_owned(),
+        (Some(_), None) => ", probably because a link breaks for longer than the backlog lasts.".to_owned(),
         (None, Some(replica)) => format!(
-            ", because {replica} completes none of them: it cannot store the data, or the child process of its primary is killed."
+            ", because {replica} completes none of them: it cannot store the data, its link breaks, or the child process of its primary is killed."
         ),
         (None, None) => ".".to_owned(),
     }
