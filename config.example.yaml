@@ -119,7 +119,7 @@ defaults:
   # logs in, sends PING and closes the connection. Turn this off where new connections are limited or cost money. See
   # docs/how-it-decides.md.
   connection_probes: true
-  # Send PING to each primary between the polls, up to about four times a second, to measure stalls. The PINGs use the
+  # Send PING to each node with clients between the polls, up to about four times a second, to measure stalls. The PINGs use the
   # connection of the polls. They are always off on ElastiCache Serverless, which charges for each request.
   stall_pings: true
   # Look up the name of the pod or host of each node in DNS, to show it next to the address. A node that announces a host name

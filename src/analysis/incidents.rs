@@ -16,6 +16,7 @@ mod samples;
 mod service_totals;
 mod timeline;
 mod title;
+mod total_outage;
 mod words;
 
 use std::cmp::Reverse;
@@ -34,6 +35,7 @@ use crate::model::time::MonotonicTime;
 use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
 use samples::{LOOKBACK, Samples};
 use service_totals::ServiceTotals;
+use total_outage::{OutageProof, TotalOutage};
 
 pub use follow_up::FollowUp;
 pub use harm::Period;
@@ -58,6 +60,8 @@ pub(crate) struct PollFacts<'a> {
     pub(crate) check_results: &'a [CheckResult],
     pub(crate) alerts: &'a [Alert],
     pub(crate) failures: Option<ClientFailures>,
+    /// What would fail if no node ran; only in the first poll with a reply.
+    pub(crate) total_failures: Option<ClientFailures>,
     pub(crate) interval: Duration,
     /// Number of polls that must show a slot conflict.
     pub(crate) split_brain_polls: usize,
@@ -91,20 +95,24 @@ pub(crate) struct Incidents {
     watching_since: Option<MonotonicTime>,
     #[serde(skip)]
     totals: ServiceTotals,
+    #[serde(default)]
+    outage_proof: OutageProof,
 }
 
 impl Incidents {
     /// Adds a poll, and returns the incidents, newest first.
     pub(crate) fn update(&mut self, poll: &PollFacts<'_>) -> Vec<Arc<Incident>> {
         let now = poll.view.polled_at;
-        let elapsed = self.last_poll.map_or(0.0, |last| now.seconds_since(last).max(0.0));
+        let elapsed = now.duration_since(self.last_poll.unwrap_or(now));
         let absence = self.find_absence(now, poll.interval);
+        let elapsed = if absence.is_some() { Duration::ZERO } else { elapsed };
+        let outage = self.outage_proof.add_poll(poll, elapsed);
         let findings = list_urgent_findings(poll.check_results);
         // Peers flag a silent node after one and a half node timeouts at most.
         let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
         let max_silence = max_silence.saturating_add(poll.interval * 2).min(LOOKBACK);
         self.samples.add(now, poll.failures, max_silence);
-        self.totals.add_poll(poll, if absence.is_some() { 0.0 } else { elapsed }, max_silence);
+        self.totals.add_poll(poll, elapsed.as_secs_f64(), outage, max_silence);
         for urgent in &findings {
             if !self.all.iter().any(|incident| incident.has(urgent)) {
                 self.assign(urgent, &findings, poll);
@@ -115,7 +123,7 @@ impl Incidents {
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).follow_findings(&findings, absence, poll);
         }
-        self.distribute_samples(poll);
+        self.distribute_samples(poll, outage);
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).finish_poll(&findings, poll);
         }
@@ -155,6 +163,7 @@ impl Incidents {
             let later = std::mem::replace(self, earlier);
             self.all.extend(later.all);
             self.totals = later.totals;
+            self.outage_proof.add_later(&later.outage_proof);
         }
     }
 
@@ -204,7 +213,7 @@ impl Incidents {
 
     /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before. Within a priority,
     /// slots without service belong to the incident whose nodes have just gone.
-    fn distribute_samples(&mut self, poll: &PollFacts<'_>) {
+    fn distribute_samples(&mut self, poll: &PollFacts<'_>, mut outage: Option<TotalOutage>) {
         let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
         let lacks_service = poll.failures.is_some_and(|all| all.down.slots + all.silent.slots > 0);
         open.sort_by_key(|incident| {
@@ -213,7 +222,9 @@ impl Incidents {
             (rank.is_none(), rank, !incident.harm.is_ongoing())
         });
         for incident in open {
-            Arc::make_mut(incident).take_samples(&mut self.samples, poll);
+            let incident = Arc::make_mut(incident);
+            incident.verify_outage(poll, &mut outage);
+            incident.take_samples(&mut self.samples, poll);
         }
         self.samples.remove_old(poll.view.polled_at);
     }

@@ -237,6 +237,7 @@ pub fn analyze_snapshots(
     checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
     history.add_changes(&mut check_results, &view);
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
+    let total_failures = checks::assume_total_outage(&context);
     let labels = settings.service.labels.clone();
     history.add_limits(&settings.limits, &settings.expect, view.polled_at);
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
@@ -248,6 +249,7 @@ pub fn analyze_snapshots(
         check_results: &check_results,
         alerts: &alerts,
         failures,
+        total_failures,
         interval: *interval,
         split_brain_polls: limits.split_brain_polls as usize,
         is_resuming,

@@ -293,7 +293,7 @@ pub static COMMANDS: [Command; 22] = [
         // The recommended ACL rules do not contain `+slowlog|get`, because the reply has keys and values.
         acl_rule: "",
         if_denied: "findings about busy, slow or blocked nodes do not name the clients, and \
-                    rediscluster_node_slowlog_last_duration_seconds is missing",
+                    rediscluster_node_slowlog_last_duration_seconds is missing, and before Redis 8.8 also rediscluster_node_slow_commands_total",
         ..DEFAULTS
     },
 ];

@@ -37,7 +37,7 @@ pub use framework::row::{ExtraQuery, POLL_JITTER, Symptom};
 pub use framework::source::Source;
 pub use memory::compute_fragmentation_limit;
 pub use reachability::compute_gossip_limit;
-pub use results::client_failures::measure_failures;
+pub use results::client_failures::{assume_total_outage, measure_failures};
 pub use results::coverage::find_uncovered_slots;
 pub use results::evaluation::{CheckResult, evaluate_all};
 pub use results::groups::group_findings;

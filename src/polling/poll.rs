@@ -12,6 +12,7 @@ pub(crate) mod concurrency_limit;
 mod connection_probes;
 mod endpoint_names;
 mod flood_limit;
+mod further_pings;
 mod host_names;
 mod key_counts;
 mod local_commands;
@@ -208,22 +209,17 @@ impl Poller {
         let mut ticks = interval_at(second_poll.into(), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut shutdown = std::pin::pin!(shutdown);
-        let cluster = &self.nodes.connector.cluster;
-        let pinger = (!cluster.service.skips_pings).then(|| Pinger::start(!cluster.address_map.is_empty()));
+        let pinger = Pinger::start(Arc::clone(&self.nodes.connector));
         loop {
             let started = Instant::now();
-            let mut snapshots = tokio::select! {
+            let snapshots = tokio::select! {
                 () = &mut shutdown => break,
-                snapshots = self.query_within_limit() => snapshots,
+                snapshots = pinger.watch_poll(self.query_within_limit()) => snapshots,
             };
-            if let (Some(pinger), Some(view)) = (&pinger, &snapshots.joined) {
-                if pinger.was_link_broken(snapshots.polled_at) {
-                    snapshots.own_pauses.push(snapshots.polled_at..now());
-                }
-                pinger.set_nodes(self.nodes.list_pinged(view));
-            }
             // Never interrupted: the history is on another thread meanwhile.
-            publish(self.analyze(snapshots).await, &self.history);
+            let result = self.analyze(snapshots).await;
+            pinger.set_nodes(self.nodes.list_pinged(&result));
+            publish(result, &self.history);
             self.context.counters.polls.inc();
             if started.elapsed() > interval {
                 self.context.counters.overruns.inc();
@@ -366,7 +362,7 @@ impl Poller {
         self.key_counter.schedule_retries(&mut self.schedule);
         let mut polled = self.nodes.parse_with_tables(arrived, &mut self.schedule, &mut self.history).await;
         self.prober.add_to_snapshots(&mut polled);
-        self.nodes.add_pings(&mut polled);
+        self.nodes.add_pings(&mut polled).await;
         poll.nodes.extend(polled.snapshots);
         polled.replies.into_iter().map(|node| node.replies).collect()
     }

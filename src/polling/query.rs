@@ -21,6 +21,7 @@ mod limited_stream;
 mod login_stream;
 mod node_client;
 mod open_files;
+mod open_wait;
 mod password_command;
 mod probe;
 mod protocol_detection;
@@ -28,7 +29,6 @@ mod refused_users;
 mod reply_reader;
 mod request;
 mod shared_connection;
-mod socket_table;
 mod tls;
 mod tls_fallback;
 
@@ -37,10 +37,10 @@ pub use key_count::KeyCountError;
 pub use node_client::NodeClient;
 pub(crate) use open_files::find_hidden_lack_of_files;
 pub use open_files::is_out_of_files;
+pub(crate) use open_wait::{GRACE, LOOK_INTERVAL, OpenWait, PingId};
 pub(crate) use probe::{Probe, ProbeResult};
 pub use reply_reader::ByteStream;
-pub(crate) use shared_connection::{LOOK_INTERVAL, SharedConnection};
-pub(crate) use socket_table::{SocketState, SocketTable};
+pub(crate) use shared_connection::SharedConnection;
 pub use tls::TlsClient;
 
 #[doc(hidden)]

@@ -210,13 +210,13 @@ impl Trackers {
         let counter_rates = self.counter_rates.update(view);
         let hit_rates = self.hit_rates.update(view, previous);
         let write_pauses = self.write_pauses.update(view);
-        let max_response = limits.node_response_seconds;
-        let signs = service_signs::complete_signs(view, &clock_offsets, &write_pauses, max_response);
-        let facts = MemberFacts { signs: &signs, clocks: &clock_offsets, pauses: &write_pauses };
-        let blocked =
-            last_with_slots.map(|last| self.gaps.update(view, last, &facts, interval, max_response));
+        let loads = self.load.update(view, &clock_offsets, limits);
+        let signs = service_signs::complete_signs(view, &loads, &write_pauses, limits.node_response_seconds);
+        if let Some(last) = last_with_slots {
+            let facts = MemberFacts { signs: &signs, loads: &loads, pauses: &write_pauses };
+            self.gaps.update(view, last, &facts, interval, limits);
+        }
         self.gaps.add_restarts(view, &new_restarts, interval);
-        let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
         let conditions = Conditions {
             signs: &signs,
             losing: service_signs::find_losing_owners(

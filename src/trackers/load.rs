@@ -3,6 +3,7 @@
 //!
 //! Other modules may read `NodeLoad` and the series, and find hot slots.
 
+mod activity;
 mod background_flush;
 mod busy_time;
 mod facts;
@@ -10,14 +11,17 @@ mod reply_times;
 mod saturation;
 mod shard_series;
 mod slot_rates;
+mod slow_log;
 mod stall_causes;
 mod stalls;
 mod time_use;
 mod tracker;
+mod waits;
 
 pub use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUse};
 pub(super) use shard_series::SeriesTracker;
 pub use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};
-pub use stalls::{STALL_WINDOW, find_shortest_stall};
+pub use stall_causes::waits_by_design;
+pub use stalls::{STALL_WINDOW, find_tolerated_wait};
 pub(super) use tracker::LoadTracker;

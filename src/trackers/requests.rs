@@ -25,6 +25,7 @@ mod write_pauses;
 
 pub use facts::{
     CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestRates, divide,
+    serves_clients,
 };
 pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;

@@ -1,28 +1,28 @@
-//! Completes the signs of a view with those that need limits, clocks or a list of clients.
+//! Completes the signs of a view with those that need the stalls or a list of clients.
 
 use std::collections::BTreeSet;
 
 use super::counter_rates::CounterRates;
+use super::load::NodeLoad;
 use super::requests::WritePauses;
-use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
+use crate::model::cluster_view::{ClusterView, ServiceSigns};
 
-/// Returns the signs of each member, by its index, which is also that of `clocks`. A PING may take `max_response` seconds.
+/// Returns the signs of each member, by its index, which is also that of `loads`. A PING may take `max_response` seconds.
 pub(super) fn complete_signs(
     view: &ClusterView,
-    clocks: &[Option<ClockOffset>],
+    loads: &[NodeLoad],
     pauses: &WritePauses,
     max_response: f64,
 ) -> Vec<ServiceSigns> {
     let dead_ends = view.find_dead_ends().into_iter().flat_map(|dead_end| dead_end.owners);
     let dead_ends = BTreeSet::from_iter(dead_ends.map(|owner| owner.id));
     let mut all = view.signs.clone();
-    for (member, signs, clock) in itertools::izip!(&view.members, &mut all, clocks) {
+    for (member, signs, load) in itertools::izip!(&view.members, &mut all, loads) {
         if !member.owns_slots() {
             continue;
         }
-        signs.is_slow |= is_late(member, max_response) && !has_run_at_once(member, *clock, max_response);
+        signs.has_stalled = load.new_stalls.iter().any(|stall| stall.seconds > max_response);
         signs.is_paused |= pauses.paused.contains_key(&member.id);
         signs.turns_clients_away = dead_ends.contains(&member.id)
             || member.announced_address_error.is_some()
@@ -47,16 +47,4 @@ pub(super) fn find_losing_owners(
         }
     }
     losing
-}
-
-/// Whether the reply of a member has taken too long, on the server or on the way.
-pub(super) fn is_late(member: &Member, max_response: f64) -> bool {
-    let response_time = member.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
-    response_time.is_some_and(|time| time.as_secs_f64() > max_response)
-}
-
-/// Whether the clock of a server shows that it ran the commands of a late reply at once: the delay was on the way back.
-fn has_run_at_once(member: &Member, clock: Option<ClockOffset>, max_response: f64) -> bool {
-    let waited = member.snapshot.as_ref().and_then(|snapshot| snapshot.measure_wait_for_info(clock));
-    waited.is_some_and(|waited| waited.as_secs_f64() < max_response / 4.0)
 }

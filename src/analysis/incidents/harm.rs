@@ -147,6 +147,16 @@ impl Harm {
         }
     }
 
+    /// Adds a period in which each poll would have shown these failures.
+    pub(super) fn add_period(&mut self, period: Period, failures: ClientFailures, interval: Duration) {
+        if self.last_at() < Some(period.from) {
+            self.skip_to(period.from);
+        }
+        while let Some(last) = self.last_at().filter(|last| *last < period.until) {
+            self.add(last.plus(interval.max(Duration::from_secs(1))).min(period.until), failures, interval);
+        }
+    }
+
     /// Adds the time from the last sample to this one.
     pub(super) fn add(&mut self, at: MonotonicTime, now: ClientFailures, interval: Duration) {
         self.add_peak(&now);
@@ -172,6 +182,7 @@ impl Harm {
         let seconds = span.as_secs_f64();
         self.has_gaps |= span > interval * MAX_POLL_INTERVALS;
         if was_blind {
+            self.unserved_seconds += now.brief.seconds.max(0.0);
             self.requests.most += before.wanted.max(now.wanted) * seconds;
             if now.is_harmful() {
                 self.add_affected(Period { from: at, until: at });
@@ -192,7 +203,9 @@ impl Harm {
             self.requests.add_change(earlier, later, uncovered);
         }
         let unserved_ends = [before, now].iter().filter(|failures| failures.down.slots > 0).count();
-        self.unserved_seconds += (seconds * unserved_ends as f64 / 2.0).max(now.brief.seconds);
+        let unserved = seconds * unserved_ends as f64 / 2.0 + now.brief.seconds;
+        self.unserved_seconds =
+            (self.unserved_seconds + unserved.min(seconds.max(now.brief.seconds))).max(0.0);
         let earlier_seconds = self.affected_seconds;
         self.add_time(last_at, &before, at, &now, interval);
         if before.is_passing() && now.is_passing() {
@@ -219,6 +232,9 @@ impl Harm {
         let has_paused = at.duration_since(last_at) > interval * 2;
         if now.is_ongoing() {
             self.add_affected(Period { from, until: at });
+        } else if now.is_harmful() && now.brief.seconds > 0.0 && !before.is_harmful() {
+            let until = middle.plus(Duration::try_from_secs_f64(now.brief.seconds).unwrap_or_default());
+            self.add_affected(Period { from, until: until.min(at) });
         } else if now.is_harmful() {
             // Its errors may have ended at any time since the previous poll.
             self.add_affected(Period { from, until: at.minus(interval / 2).max(middle) });

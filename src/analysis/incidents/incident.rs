@@ -11,6 +11,7 @@ use super::follow_ups::FollowUps;
 use super::harm::{Harm, Period};
 use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
+use super::total_outage::TotalOutage;
 use super::{PollFacts, UrgentFinding};
 use crate::model::client_failures::ClientFailures;
 use crate::model::finding::{Change, Severity};
@@ -220,7 +221,6 @@ impl Incident {
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
         // Failures during a harmless finding are those of another problem, whose finding may follow.
         let is_current = self.is_current(now) && self.may_cause_failures(poll);
-        self.verify_outage(poll);
         for sample in &mut samples.0 {
             if sample.at <= self.chart.until {
                 continue;
@@ -289,18 +289,20 @@ impl Incident {
         self.first_alert.is_some() || self.harm.count_serious_seconds() >= MIN_HARM_SECONDS
     }
 
-    /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running.
-    fn verify_outage(&mut self, poll: &PollFacts<'_>) {
+    /// Corrects the harm of a time in which no node replied, when the nodes show whether they have kept running. Only one incident
+    /// takes a proven `outage`.
+    pub(super) fn verify_outage(&mut self, poll: &PollFacts<'_>, outage: &mut Option<TotalOutage>) {
         let PollFacts { view, interval, .. } = *poll;
-        if view.is_blind() {
-            return;
-        }
         if view.count_reachable() == 0 {
             self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
             return;
         }
         let Some((since, before)) = self.unreachable.take() else { return };
-        if view.has_kept_running(since) {
+        if let Some((outage, failures)) = outage.take_if(|it| it.was_blind).zip(poll.total_failures) {
+            self.harm = *before;
+            self.harm.add_period(outage.period, failures, interval);
+            self.chart.raise_since(since, self.harm.last_share());
+        } else if view.has_kept_running(since) && self.harm.last_at() >= Some(since) {
             self.harm = *before;
             if self.harm.last_at().is_none() {
                 self.harm.skip_to(since.minus(interval));

@@ -35,7 +35,7 @@ impl Sample {
     }
 
     fn is_harmful(&self) -> bool {
-        self.failures.is_some_and(|failures| failures.is_harmful())
+        self.failures.is_some_and(|failures| failures.is_harmful() || failures.brief.slots > 0)
     }
 
     /// Decides about its doubtful failures by a later poll, unless that is in doubt, too. The peers of an owner notice within
@@ -88,11 +88,7 @@ impl Samples {
         let mut older = self.0.partition_point(|sample| now.duration_since(sample.at) >= LOOKBACK);
         for index in (0..older).rev() {
             let neighbours = index.saturating_sub(1)..self.0.len().min(index + 2);
-            if self
-                .0
-                .range(neighbours)
-                .any(|it| it.is_harmful() || it.failures.is_some_and(|all| all.brief.slots > 0))
-            {
+            if self.0.range(neighbours).any(Sample::is_harmful) {
                 continue;
             }
             let is_quiet = self.0.remove(index).is_some_and(|sample| sample.failures.is_some());

@@ -5,8 +5,9 @@
 use std::time::Duration;
 
 use super::PollFacts;
+use super::total_outage::TotalOutage;
 use crate::model::client_failures::{ClientFailures, Outage};
-use crate::model::gap_reason::ByReason;
+use crate::model::gap_reason::{ByReason, GapReason};
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
 
@@ -47,18 +48,34 @@ struct SilentPoll {
 pub(super) struct ServiceTotals {
     pub(super) proven: SlotSeconds,
     silent: Vec<SilentPoll>,
-    /// The first poll in which hosts refused the exporter and no node replied, and the time since then.
-    refused: Option<(MonotonicTime, SlotSeconds)>,
+    /// Slots times seconds since the last poll in which a node replied.
+    unobserved: f64,
 }
 
 impl ServiceTotals {
     /// Adds a poll, which stands for the `seconds` before it. Peers notice within `max_silence` that an owner serves nobody.
-    pub(super) fn add_poll(&mut self, poll: &PollFacts<'_>, seconds: f64, max_silence: Duration) {
+    pub(super) fn add_poll(
+        &mut self,
+        poll: &PollFacts<'_>,
+        seconds: f64,
+        outage: Option<TotalOutage>,
+        max_silence: Duration,
+    ) {
         let (view, at) = (poll.view, poll.view.polled_at);
-        let Some(failures) = poll.failures.filter(|_| poll.summary.had_slots) else {
+        if let Some(outage) = outage {
+            let mut all = Outage::default();
+            all.add_slots(GapReason::NoOwner, SLOT_COUNT.into());
+            self.proven.add_outage(&all, outage.period.seconds());
+        }
+        let Some(failures) = poll.failures.filter(|_| poll.summary.had_slots && view.count_reachable() > 0)
+        else {
+            self.unobserved += f64::from(SLOT_COUNT) * seconds;
             return self.silent.clear();
         };
-        let mut new = SlotSeconds { observed: 0.0, unserved: failures.brief.unserved };
+        // A stall of all nodes proves time that no poll has observed.
+        let observed =
+            failures.brief.unserved.iter().sum::<f64>().clamp(0.0, std::mem::take(&mut self.unobserved));
+        let mut new = SlotSeconds { observed, unserved: failures.brief.unserved };
         new.add_outage(&failures.down, seconds);
         new.add_served(
             u32::from(SLOT_COUNT).saturating_sub(failures.down.slots + failures.silent.slots),
@@ -75,12 +92,6 @@ impl ServiceTotals {
             }
         }
         self.silent.extend((failures.silent.slots > 0).then_some(SilentPoll { at, seconds, failures }));
-        if view.count_reachable() == 0 {
-            return self.refused.get_or_insert((at, SlotSeconds::default())).1.add(new);
-        }
-        if let Some((_, earlier)) = self.refused.take().filter(|(since, _)| !view.has_kept_running(*since)) {
-            new.add(earlier);
-        }
-        self.proven.add(new);
+        self.proven.add(SlotSeconds { unserved: new.unserved.map(|time| time.max(0.0)), ..new });
     }
 }

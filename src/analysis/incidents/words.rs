@@ -59,6 +59,10 @@ impl Incident {
                 let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
                 format!("At worst {} commands failed{total}.", describe_share(peak.share))
             }
+            (None, _) if self.harm.affected.is_none() && self.harm.unserved_seconds >= 1.0 => format!(
+                "Short gaps in service took {} in total. The servers do not show whether requests have timed out.",
+                format_exact_duration(self.harm.unserved_seconds)
+            ),
             (None, _) => match self.find_basis_of_time() {
                 Basis::Unknown => "It is not known whether clients were affected.".to_owned(),
                 _ if self.harm.affected.is_some() => self.describe_unserved_slots(),

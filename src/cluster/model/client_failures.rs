@@ -51,7 +51,7 @@ impl Outage {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct BriefGaps {
     pub slots: u32,
-    /// The length of the longest.
+    /// The length of the longest. Like the next field, it is negative if missed polls have stood for more time than a stall took.
     pub seconds: f64,
     /// Slots times seconds.
     pub unserved: ByReason<f64>,

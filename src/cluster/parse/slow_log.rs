@@ -18,8 +18,9 @@ pub fn parse_slow_log(reply: &Reply, command_stats: Option<&Info>) -> Option<Vec
 }
 
 fn parse_entry(entry: &[Reply], command_stats: Option<&Info>) -> Option<SlowCommand> {
-    let [_id, time, micros, words, client @ ..] = entry else { return None };
+    let [id, time, micros, words, client @ ..] = entry else { return None };
     Some(SlowCommand {
+        id: id.unsigned()?,
         ended_at: WallTime(time.unsigned()?.checked_mul(1_000_000)?),
         seconds: micros.unsigned()? as f64 / 1e6,
         name: command_stats.and_then(|stats| find_command(words.array()?, stats)),
@@ -50,6 +51,8 @@ fn read_name(reply: Option<&Reply>) -> String {
 /// An entry of the slow log, without the arguments of its command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SlowCommand {
+    /// The number of entries that the process has logged before it.
+    pub id: u64,
     /// When the command ended, by the server's clock, in whole seconds.
     pub ended_at: WallTime,
     pub seconds: f64,
@@ -98,6 +101,7 @@ mod tests {
     #[test]
     fn keeps_command_duration_and_client() {
         let expected = SlowCommand {
+            id: 7,
             ended_at: WallTime::from_seconds(1.7e9),
             seconds: 2.5,
             name: Some("keys".into()),

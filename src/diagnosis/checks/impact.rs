@@ -9,6 +9,4 @@ pub(super) use failing_slots::{
     confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
     slots_failing_with,
 };
-pub(super) use refusing_primaries::{
-    REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries, refused_slots,
-};
+pub(super) use refusing_primaries::{REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries};

@@ -1,6 +1,6 @@
 //! Slot ownership: slots without an owner, with two owners, or with repeated short outages.
 //!
-//! Other subjects call nothing here.
+//! Other subjects may ask whether repeated stalls have paged.
 
 pub(super) mod epoch_collision;
 mod failed_handovers;
@@ -10,3 +10,5 @@ pub(super) mod slots_imbalanced;
 pub(super) mod slots_interrupted;
 pub(super) mod slots_uncovered;
 pub(super) mod split_brain;
+
+pub(super) use slots_flapping::pages_for_stalls;

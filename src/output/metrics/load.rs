@@ -43,8 +43,8 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::counter(
         "node_stalls_total",
-        "Stalls of 250 ms or more, in which the node served no client. On a primary, PINGs between the polls measure them. \
-         They can miss a stall below half a second",
+        "Stalls of 250 ms or more, in which the node served no client. On primaries and on replicas with readers, PINGs between \
+         the polls measure them. They can miss a stall below half a second",
         KnownNode(|result, index| Some(SampleValue::Uint(result.history.loads.get(index)?.stall_totals?.0))),
     ),
     Metric::counter(
@@ -52,9 +52,18 @@ pub(super) static METRICS: &[Metric] = &[
         "Time of the stalls of 250 ms or more. Where the server does not measure a stall, its time before the first PING is missing",
         KnownNode(|result, index| Some(result.history.loads.get(index)?.stall_totals?.1.into())),
     ),
+    Metric::counter(
+        "node_slow_commands_total",
+        "Commands that took longer than slowlog-log-slower-than (INFO slowlog_commands_count). Before Redis 8.8, the exporter counts \
+         them from its start, and needs the optional permission +slowlog|get (SLOWLOG GET)",
+        KnownNode(|result, index| {
+            let reported = result.view.members.get(index)?.info()?.unsigned("slowlog_commands_count");
+            reported.or(result.history.loads.get(index)?.slow_commands).map(SampleValue::Uint)
+        }),
+    ),
     Metric::gauge(
         "node_slowlog_last_duration_seconds",
-        "Duration of the newest command in the slow log, which is read after a stall, when its length changes, and every 5 minutes; \
+        "Duration of the newest command in the slow log, which is read after a stall, when its length changes, and at least every 5 minutes; \
          absent if it is empty, and without the optional permission +slowlog|get (SLOWLOG GET)",
         KnownNode(|result, index| {
             Some(result.history.loads.get(index)?.slow_log.as_ref()?.as_ref().ok()?.first()?.seconds.into())

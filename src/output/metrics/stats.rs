@@ -160,7 +160,7 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "node_slowlog_length",
         "Entries in the slow log. The value stops growing at slowlog-max-len, so it gives no rate of slow \
-         commands. A rate would need SLOWLOG GET, which also returns keys and values (SLOWLOG LEN)",
+         commands. For that, use rediscluster_node_slow_commands_total (SLOWLOG LEN)",
         Node(|snapshot| snapshot.slowlog_length.as_ref().ok().map(|n| SampleValue::Uint(*n))),
     ),
     Metric::gauge(

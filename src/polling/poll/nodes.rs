@@ -4,12 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::stream::{FuturesUnordered, select};
+use itertools::izip;
 
 use super::concurrency_limit::ConcurrencyLimit;
+use super::pings::PingedNode;
 use super::worker::{MAX_NODES_INLINE, Worker};
 use crate::commands::{ClassifiedReplies, CommandId};
 use crate::config::Poll;
@@ -17,10 +19,12 @@ use crate::history::History;
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::pings::Pings;
 use crate::parse::{ParseCache, add_growing_replies};
-use crate::poll_result;
-use crate::query::{Connector, NodeClient, SharedConnection};
+use crate::poll_result::{self, PollResult};
+use crate::query::{Connector, GRACE, LOOK_INTERVAL, NodeClient, OpenWait};
 use crate::schedule::{Schedule, TableChanges};
+use crate::trackers::requests::serves_clients;
 
 /// Nodes that are queried for large replies at the same time.
 const LARGE_REPLIES_AT_ONCE: usize = 8;
@@ -108,20 +112,42 @@ impl Nodes {
         self.clients.retain(|target, _| targets.contains(target));
     }
 
-    /// The connections to the nodes that get PINGs between the polls.
-    pub(super) fn list_pinged(&self, view: &ClusterView) -> Vec<SharedConnection> {
-        let owners = view.owners().filter(|_| !view.facts.charges_for_requests());
-        owners
-            .filter_map(|owner| Some(self.clients.get(&owner.snapshot.as_ref()?.target)?.idle.clone()))
-            .collect()
+    /// The nodes whose late replies are examined, with their usual response times.
+    pub(super) fn list_pinged(&self, result: &PollResult) -> Vec<PingedNode> {
+        let (service, history) = (&self.connector.cluster.service, &result.history);
+        if result.view.facts.charges_for_requests() || (service.skips_pings && service.skips_probes) {
+            return Vec::new();
+        }
+        let mut nodes = Vec::with_capacity(result.view.members.len());
+        for (member, load, requests) in izip!(&result.view.members, &history.loads, &history.requests) {
+            let Some(client) = member.snapshot.as_ref().and_then(|it| self.clients.get(&it.target)) else {
+                continue;
+            };
+            if let Some(usual) = load.usual_response {
+                client.idle.lock().path = Duration::from_secs_f64(usual);
+            }
+            let is_measured = !service.skips_pings && serves_clients(member, requests);
+            nodes.push(PingedNode {
+                target: client.target().clone(),
+                connection: client.idle.clone(),
+                is_measured,
+            });
+        }
+        nodes
     }
 
-    /// Adds to each snapshot the PINGs before its query.
-    pub(super) fn add_pings(&mut self, polled: &mut PolledNodes) {
+    /// Adds to each snapshot the PINGs up to its reply. The further PINGs for a late reply may need a moment longer.
+    pub(super) async fn add_pings(&mut self, polled: &mut PolledNodes) {
+        let deadline = Instant::now() + GRACE.min(self.settings.timeout / 4);
         for snapshot in polled.snapshots.iter_mut().map(Arc::make_mut) {
-            if let Some(client) = self.clients.get_mut(&snapshot.target) {
-                snapshot.pings = std::mem::take(&mut client.pings);
+            let Some(client) = self.clients.get(&snapshot.target) else { continue };
+            while client.idle.lock().wait.as_ref().is_some_and(OpenWait::has_reply)
+                && Instant::now() < deadline
+            {
+                tokio::time::sleep(LOOK_INTERVAL).await;
             }
+            let waits = client.idle.lock().take_waits(snapshot.queried_at.plus(snapshot.duration));
+            snapshot.pings = Pings { sent: client.sent_pings, waits };
         }
     }
 

@@ -20,7 +20,6 @@ use super::password_command::PasswordCommand;
 use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
 use super::reply_reader::ByteStream;
 use super::request::Request;
-use super::socket_table::{SocketId, identify_socket};
 use super::tls::{HandshakeError, TlsClient};
 use super::tls_fallback::TlsFallback;
 use crate::config::Cluster;
@@ -172,11 +171,9 @@ impl Connector {
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
     ) -> Result<Connection, ClassifiedError> {
-        let (stream, certificate_expiry, socket) = self.open_stream(target, addresses, deadline).await?;
+        let (stream, certificate_expiry) = self.open_stream(target, addresses, deadline).await?;
         self.counters.connects.inc();
-        let mut connection = Connection::new(stream, Request::greeting(login), certificate_expiry);
-        connection.socket = socket;
-        Ok(connection)
+        Ok(Connection::new(stream, Request::greeting(login), certificate_expiry))
     }
 
     /// Opens a stream. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
@@ -203,7 +200,7 @@ impl Connector {
                         .unwrap_or_else(|| QueryError::Connect(error.to_string()).with_cause(cause))
                 })?;
                 self.totals.update(target, |totals| totals.connections += 1);
-                (Box::new(stream), CertificateExpiry::default(), None)
+                (Box::new(stream), CertificateExpiry::default())
             }
             (Target::Tcp(address), None) => {
                 without_tls(self.connect_tcp(address, addresses, deadline).await?)
@@ -223,7 +220,6 @@ impl Connector {
         deadline: Deadline,
     ) -> Result<OpenStream, ClassifiedError> {
         let stream = self.connect_tcp(address, addresses, deadline).await?;
-        let socket = identify_socket(&stream);
         let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
         let target = Target::Tcp(address.clone());
         let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
@@ -239,7 +235,7 @@ impl Connector {
             }
         };
         let error = match deadline.run(Step::Handshake, handshake).await? {
-            Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry, socket)),
+            Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
             Err(HandshakeError { reason, expired_at }) => {
                 if expired_at.is_some() {
                     self.totals.update(&target, |totals| totals.certificate_expiry.server = expired_at);
@@ -278,12 +274,11 @@ impl Connector {
     }
 }
 
-/// A stream, the dates of its certificates, and its TCP socket.
-type OpenStream = (Box<dyn ByteStream>, CertificateExpiry, Option<SocketId>);
+/// A stream, and the dates of its certificates.
+type OpenStream = (Box<dyn ByteStream>, CertificateExpiry);
 
 fn without_tls(stream: TcpStream) -> OpenStream {
-    let socket = identify_socket(&stream);
-    (Box::new(stream), CertificateExpiry::default(), socket)
+    (Box::new(stream), CertificateExpiry::default())
 }
 
 /// Whether a server replies without TLS before the deadline.

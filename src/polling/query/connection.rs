@@ -10,7 +10,6 @@ use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
 use super::request::{Request, Timing};
-use super::socket_table::SocketId;
 use crate::commands::CommandId;
 use crate::config::Cluster;
 use crate::model::errors::{ClassifiedError, QueryError};
@@ -31,9 +30,8 @@ pub(super) struct Connection {
     greeting: Request,
     requests: u64,
     /// It was closed, or later replies may not belong to their commands.
-    is_broken: bool,
-    ping: PingState,
-    pub(super) socket: Option<SocketId>,
+    pub(super) is_broken: bool,
+    pub(super) ping: PingState,
     pub(super) last_replies: LastReplies,
     /// The server takes one name in a CONFIG GET, as Redis 6.2 does.
     has_single_settings: bool,
@@ -98,7 +96,6 @@ impl Connection {
             requests: 0,
             is_broken: false,
             ping: PingState::Ready,
-            socket: None,
             last_replies: LastReplies::default(),
             has_single_settings: false,
             certificate_expiry,

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use secrecy::SecretString;
 
@@ -13,13 +13,13 @@ use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
+use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
 use super::request::Responses;
 use super::shared_connection::SharedConnection;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::node_snapshot::pings::Pings;
 use crate::model::node_snapshot::{KeyCount, SlotStat};
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
@@ -37,8 +37,8 @@ pub struct NodeClient {
     target: Target,
     connector: Arc<Connector>,
     pub(crate) idle: SharedConnection,
-    /// The PINGs up to the last poll.
-    pub(crate) pings: Pings,
+    /// The number of PINGs up to the last poll.
+    pub(crate) sent_pings: u64,
     /// Set while the last attempt to connect failed.
     backoff: Option<Backoff>,
     /// The addresses to which the target's host name last resolved.
@@ -54,7 +54,7 @@ impl NodeClient {
             target,
             connector,
             idle: SharedConnection::default(),
-            pings: Pings::default(),
+            sent_pings: 0,
             backoff: None,
             addresses: Vec::new(),
             commands: 0,
@@ -101,7 +101,7 @@ impl NodeClient {
         }
         let cluster = Arc::clone(&self.connector.cluster);
         let result = self.send(Commands::Due(options, &cluster)).await;
-        self.pings = self.idle.lock().take_pings();
+        self.sent_pings = self.idle.lock().sent_pings;
         let responses = match result {
             Ok(responses) => responses,
             Err(QueryFailure { reason, response_time }) => {
@@ -117,7 +117,7 @@ impl NodeClient {
             replies.certificate_expiry = connection.certificate_expiry;
             self.refused_users.update(&replies);
         }
-        replies.exporter_commands = self.commands + self.pings.sent;
+        replies.exporter_commands = self.commands + self.sent_pings;
         ClassifiedReplies { replies, error_cause: None }
     }
 
@@ -174,10 +174,22 @@ impl NodeClient {
         Some(responses.command_replies.pop()?.reply)
     }
 
-    /// Sends a request over the open connection or a new one.
+    /// Sends only the PING that ends each request; `None` if there is no reply within `timeout`.
+    pub(crate) async fn ping(&mut self, timeout: Duration) -> Option<RoundTrip> {
+        let timing = self.send_within(Commands::Only(&[]), timeout).await.ok()?.timing;
+        let commands = std::mem::take(&mut self.commands);
+        self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
+        Some(RoundTrip { sent_at: timing.sent_at, replied_at: timing.sent_at.plus(timing.response_time?) })
+    }
+
     async fn send(&mut self, commands: Commands<'_>) -> QueryResult {
+        self.send_within(commands, self.connector.timeout).await
+    }
+
+    /// Sends a request over the open connection or a new one.
+    async fn send_within(&mut self, commands: Commands<'_>, timeout: Duration) -> QueryResult {
         let started = Instant::now();
-        let deadline = Deadline::after(started, self.connector.timeout);
+        let deadline = Deadline::after(started, timeout);
         // Probes see a new certificate without giving up the old connection.
         let certificate_seconds = match self.connector.has_probes() {
             true => 0.0,
@@ -295,7 +307,7 @@ impl NodeClient {
         let result = connection.exchange(&request, deadline).await;
         let response_time =
             result.as_ref().map_or_else(|failure| failure.response_time, |(_, it)| it.response_time);
-        self.idle.lock().end_wait(sent_at.plus(response_time.unwrap_or(deadline.timeout)));
+        self.idle.lock().end_request(response_time.map(|time| sent_at.plus(time)));
         let (replies, timing) = result?;
         self.commands += replies.len() as u64;
         self.connector.totals.count_denials(&self.target, &replies);

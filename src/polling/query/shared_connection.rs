@@ -4,16 +4,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::connection::{Connection, PingState};
-use super::socket_table::{SocketId, SocketState, SocketTable};
-use crate::model::node_snapshot::pings::{Delivery, Pings, Wait};
+use super::open_wait::{OpenWait, RoundTrip};
+use crate::model::node_snapshot::pings::{Scope, Wait};
 use crate::model::time::MonotonicTime;
 use crate::system_clock::now;
 
-/// Time after which a reply is late. A host acknowledges a request sooner.
-const LATE: Duration = Duration::from_millis(200);
-
-/// Time between two looks for a late reply.
-pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+/// Delay from which a wait may be a stall.
+const LONG_DELAY: Duration = Duration::from_millis(180);
 
 #[derive(Clone, Default)]
 pub(crate) struct SharedConnection(Arc<Mutex<IdleConnection>>);
@@ -28,96 +25,102 @@ impl SharedConnection {
 pub(crate) struct IdleConnection {
     /// `None` during a query, too. Boxed because it is large, and moves through the futures of each query.
     pub(super) connection: Option<Box<Connection>>,
-    /// The oldest PING or query without a reply. Its end is the last time at which the reply was certainly missing.
-    wait: Option<Wait>,
-    socket: Option<SocketId>,
-    looked_at: MonotonicTime,
+    /// The wait for the oldest PING or query.
+    pub(crate) wait: Option<OpenWait>,
+    /// The usual time of a round trip.
+    pub(crate) path: Duration,
+    /// Whether the node has refused the last PING.
+    pub(crate) refuses_pings: bool,
+    /// The last request with a reply, and when that was read.
+    pub(crate) last_round_trip: RoundTrip,
     replied_at: MonotonicTime,
-    pings: Pings,
-    /// When the last long wait ended.
+    pub(super) sent_pings: u64,
+    /// The late replies that no poll has taken yet, and when the last one came.
+    waits: Vec<Wait>,
     pub(crate) waited_at: MonotonicTime,
-    /// When the network was last seen to lose a request.
-    pub(crate) lost_at: MonotonicTime,
 }
 
 impl IdleConnection {
-    /// Sends PING, unless a reply is still missing.
-    pub(crate) fn send_ping(&mut self) {
-        if self.connection.as_mut().is_some_and(|connection| connection.send_ping()) {
-            self.pings.sent += 1;
+    /// Sends PING unless a reply is still missing, and returns whether it has done so.
+    pub(crate) fn send_ping(&mut self) -> bool {
+        let is_sent = self.wait.is_none() && self.connection.as_mut().is_some_and(|it| it.send_ping());
+        if is_sent {
+            self.sent_pings += 1;
             self.start_wait();
         }
+        is_sent
     }
 
-    /// Reads the reply to the last PING if it has arrived, and returns whether a reply is late.
-    pub(crate) fn look_for_reply(&mut self, now: MonotonicTime) -> bool {
-        let Some(wait) = &mut self.wait else { return false };
-        if self.connection.as_mut().is_some_and(|connection| connection.read_pong() != PingState::Sent) {
-            self.end_wait(now);
-            return false;
-        }
-        // The exporter may have paused since the runtime last asked the kernel for replies. That was after the previous look.
-        wait.end = wait.end.max(std::mem::replace(&mut self.looked_at, now));
-        now.duration_since(wait.start) >= LATE
-    }
-
-    pub(crate) fn is_waiting(&self) -> bool {
-        self.wait.is_some()
-    }
-
-    /// The state of a late request.
-    pub(crate) fn find_state(&self, table: &SocketTable) -> Option<SocketState> {
-        self.wait.filter(|wait| table.read_at.duration_since(wait.start) >= LATE)?;
-        table.states.get(&self.socket?).copied()
-    }
-
-    /// Adds what the kernel knows about a late request. `delivery` is what an acknowledgement means.
-    pub(crate) fn add_state(&mut self, table: &SocketTable, delivery: Delivery) {
-        let (Some(state), Some(wait)) = (self.find_state(table), &mut self.wait) else { return };
-        match state {
-            SocketState::Delivered => wait.delivery = wait.delivery.max(delivery),
-            // The time so far was that of the network, or of the exporter.
-            _ if wait.delivery == Delivery::Unknown => wait.start = table.read_at,
-            _ => {}
-        }
-        if state == SocketState::Lost {
-            self.lost_at = table.read_at;
+    /// Reads a reply that has arrived. The runtime must have asked the kernel for replies since the last call.
+    pub(crate) fn look_for_reply(&mut self, now: MonotonicTime) {
+        self.read_pong(now);
+        if let Some(wait) = &mut self.wait {
+            wait.add_look(now);
+            self.close_decided_wait();
         }
     }
 
-    /// Whether the node has been late since its last poll.
-    pub(crate) fn has_waited(&mut self) -> bool {
-        self.look_for_reply(now()) || !self.pings.waits.is_empty()
+    /// Reads the reply to the last PING if it has arrived.
+    pub(crate) fn read_pong(&mut self, now: MonotonicTime) {
+        let Some(connection) = self.connection.as_mut().filter(|it| it.ping == PingState::Sent) else {
+            return;
+        };
+        if connection.read_pong() != PingState::Sent {
+            let replied_at = (!connection.is_broken).then_some(now);
+            self.end_request(replied_at);
+        }
     }
 
-    /// The PINGs, with the waits since the last call.
-    pub(super) fn take_pings(&mut self) -> Pings {
-        Pings { sent: self.pings.sent, waits: std::mem::take(&mut self.pings.waits) }
+    /// Whether the node may have stalled since its last poll.
+    pub(crate) fn has_waited(&self) -> bool {
+        self.wait.as_ref().is_some_and(|wait| wait.measure_delay() >= LONG_DELAY)
+            || self.waits.iter().any(|wait| wait.scope != Scope::OneConnection)
+    }
+
+    /// Takes the waits that have begun up to this time.
+    pub(crate) fn take_waits(&mut self, until: MonotonicTime) -> Vec<Wait> {
+        self.waits.extract_if(.., |wait| wait.start <= until).collect()
     }
 
     /// Takes the connection for a query, which continues the wait for an unanswered PING.
     pub(super) fn take_for_query(&mut self, certificate_seconds: f64) -> Option<Box<Connection>> {
-        self.look_for_reply(now());
+        self.read_pong(now());
         self.connection.take_if(|connection| !connection.is_reusable(certificate_seconds));
-        self.start_wait();
+        match self.connection {
+            Some(_) => self.start_wait(),
+            None => self.end_request(None),
+        }
         self.connection.take()
     }
 
     fn start_wait(&mut self) {
-        let (start, replied_at) = (now(), self.replied_at);
-        let wait = self.wait.unwrap_or(Wait { replied_at, start, end: start, delivery: Delivery::Unknown });
-        self.wait = self.connection.is_some().then_some(wait);
-        self.socket = self.connection.as_ref().and_then(|connection| connection.socket);
+        self.refuses_pings = self.connection.as_ref().is_some_and(|it| it.ping == PingState::Refused);
+        self.wait.get_or_insert_with(|| OpenWait::new(self.replied_at, now(), self.path));
     }
 
-    /// Ends the wait at this time, at the latest.
-    pub(super) fn end_wait(&mut self, latest: MonotonicTime) {
-        let Some(wait) = self.wait.take() else { return self.replied_at = latest };
-        self.replied_at = wait.end;
-        let end = wait.end.plus(LOOK_INTERVAL).min(latest);
-        if end.duration_since(wait.start) >= LATE {
-            self.pings.waits.push(Wait { end, ..wait });
-            self.waited_at = end;
+    /// Adds the time of the reply to the last PING or query; `None` if the connection was lost.
+    pub(super) fn end_request(&mut self, replied_at: Option<MonotonicTime>) {
+        match &mut self.wait {
+            Some(wait) => wait.end_first(replied_at),
+            None => self.replied_at = replied_at.unwrap_or(self.replied_at),
         }
+        if let Some((wait, replied_at)) = self.close_decided_wait().zip(replied_at) {
+            self.last_round_trip = RoundTrip { sent_at: wait.start, replied_at };
+        }
+    }
+
+    fn close_decided_wait(&mut self) -> Option<Wait> {
+        let wait = self.wait.as_ref()?.decide()?;
+        let open = self.wait.take()?;
+        self.replied_at = wait.end;
+        if wait.scope == Scope::OneConnection || open.measure_delay() >= LONG_DELAY {
+            self.waits.push(wait);
+            self.waited_at = wait.end;
+        }
+        // A stall can begin while TCP repeats a packet.
+        if open.is_first_pending() {
+            self.start_wait();
+        }
+        Some(wait)
     }
 }

@@ -204,6 +204,12 @@ pub struct NodeLoad {
     pub is_saturated: bool,
     #[doc(hidden)]
     pub slow_replies: Option<SlowReplies>,
+    /// Seconds of its fastest recent reply.
+    pub usual_response: Option<f64>,
+    /// The stalls that this poll has added.
+    pub(crate) new_stalls: Vec<Stall>,
+    /// The commands that have entered its slow log since the exporter started; `None` if they cannot be counted.
+    pub slow_commands: Option<u64>,
     /// Its recent stalls, oldest first, the short ones included.
     #[doc(hidden)]
     pub stalls: Arc<[Stall]>,

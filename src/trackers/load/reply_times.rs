@@ -1,8 +1,8 @@
 //! Whether a node replies much slower than it usually does.
 //!
 //! A reply is slow if it exceeds the node's usual time by `slow_reply_seconds`, and takes twice that time. Time in which the exporter
-//! itself did not run is not counted. If most nodes are late in the same poll, the cause is likely on the exporter's side: a reply then
-//! counts only if the server's clock shows that the query waited before it ran.
+//! itself did not run is not counted, and neither is a lost packet or a measured stall.
+//! If most nodes are late in the same poll, only the busy ones count.
 //!
 //! A node that has been busy ever since the exporter started has no usual time of its own, and gets the longest one of the other
 //! nodes.
@@ -10,11 +10,12 @@
 use std::collections::VecDeque;
 
 use super::facts::SlowReplies;
+use super::stalls::find_tolerated_wait;
 use crate::model::check_limits::Limits;
-use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::pings::Scope;
 use crate::model::time::MonotonicTime;
 use crate::statistics::lower_median;
 
@@ -32,8 +33,10 @@ const PERIODS: usize = 6;
 const PERIOD_SECONDS: f64 = 600.0;
 /// Busy share from which a node may never reply at once, so that its replies do not show the length of its path.
 const MAX_USUAL_BUSY: f64 = 0.85;
-/// Share of a delay that must have passed before the server ran the query, if most nodes are late.
-const MIN_WAITED: f64 = 0.75;
+/// Busy share from which a node explains a late reply although most nodes are late.
+const MIN_BUSY: f64 = 0.5;
+/// Number of the last queries that the network must hold up for the link of a node to be broken.
+const MIN_LOST: u32 = 14;
 
 /// What the replies of one node are compared with.
 pub(super) struct Surroundings<'a> {
@@ -42,37 +45,32 @@ pub(super) struct Surroundings<'a> {
     /// The longest usual time of any node.
     usual_of_peers: Option<f64>,
     are_most_late: bool,
+    do_most_lose_packets: bool,
 }
 
 impl<'a> Surroundings<'a> {
-    /// `usual_times` are those of the members.
-    pub(super) fn new(
+    /// `replies` are those of the members.
+    pub(super) fn new<'b>(
         view: &'a ClusterView,
-        usual_times: impl Iterator<Item = Option<f64>>,
+        replies: impl Iterator<Item = Option<&'b ReplyTimes>>,
         limits: &'a Limits,
     ) -> Self {
-        let mut new = Self { view, limits, usual_of_peers: None, are_most_late: false };
-        let (mut late, mut all) = (0, 0);
-        for (member, usual) in view.members.iter().zip(usual_times) {
-            let Some(usual) = usual else { continue };
+        let mut new =
+            Self { view, limits, usual_of_peers: None, are_most_late: false, do_most_lose_packets: false };
+        let (mut late, mut losing, mut all) = (0, 0, 0);
+        for (member, replies) in view.members.iter().zip(replies) {
+            losing += usize::from(replies.is_some_and(|it| it.lost != 0));
+            let Some(usual) = replies.and_then(ReplyTimes::usual) else { continue };
             new.usual_of_peers = Some(usual.max(new.usual_of_peers.unwrap_or(0.0)));
             let Some(time) = member.snapshot.as_ref().and_then(|it| it.response_time) else { continue };
             late += usize::from(new.is_late(time.as_secs_f64(), usual));
             all += 1;
         }
-        Self { are_most_late: late > 1 && 2 * late > all, ..new }
+        Self { are_most_late: late > 1 && 2 * late > all, do_most_lose_packets: 2 * losing > all, ..new }
     }
 
     fn is_late(&self, seconds: f64, usual: f64) -> bool {
         seconds - usual > usual.max(self.limits.slow_reply_seconds)
-    }
-
-    /// Whether a late reply is to be blamed on the node or on its own path.
-    fn concerns_node(&self, snapshot: &NodeSnapshot, clock: Option<ClockOffset>, seconds: f64) -> bool {
-        !self.are_most_late
-            || snapshot
-                .measure_wait_for_info(clock)
-                .is_some_and(|waited| waited.as_secs_f64() >= seconds * MIN_WAITED)
     }
 }
 
@@ -90,6 +88,8 @@ struct SlowReply {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReplyTimes {
     queries: u64,
+    /// One bit for each of the last queries: whether the network has held it up.
+    lost: u64,
     /// The start of each period and its shortest time, oldest first.
     shortest: VecDeque<(MonotonicTime, f64)>,
     slow: VecDeque<SlowReply>,
@@ -112,7 +112,6 @@ impl ReplyTimes {
     pub(super) fn add_query(
         &mut self,
         member: &Member,
-        clock: Option<ClockOffset>,
         busy: Option<f64>,
         surroundings: &Surroundings<'_>,
     ) -> Option<SlowReplies> {
@@ -128,9 +127,9 @@ impl ReplyTimes {
             self.learn(at, time.as_secs_f64(), busy, surroundings);
         }
         let usual = self.usual().or(surroundings.usual_of_peers).unwrap_or(0.0);
-        let is_slow = seconds.map_or(is_missing, |seconds| {
-            surroundings.is_late(seconds, usual) && surroundings.concerns_node(snapshot, clock, seconds)
-        });
+        let concerns_node = self.add_wait(snapshot, busy >= Some(MIN_BUSY), surroundings);
+        let is_slow =
+            concerns_node && seconds.map_or(is_missing, |seconds| surroundings.is_late(seconds, usual));
         self.queries += 1;
         self.slow.retain(|slow| self.queries - slow.query < WINDOW);
         if self.slow.is_empty() {
@@ -140,6 +139,26 @@ impl ReplyTimes {
             self.slow.push_back(SlowReply { query: self.queries, at, seconds });
         }
         self.judge(at, usual, surroundings.limits)
+    }
+
+    /// Adds what has held up a query, and returns whether a late reply to it counts.
+    fn add_wait(&mut self, snapshot: &NodeSnapshot, is_busy: bool, surroundings: &Surroundings<'_>) -> bool {
+        let wait = snapshot.pings.find_wait(snapshot.queried_at);
+        let is_on_link = wait.is_some_and(|it| {
+            it.scope == Scope::OneConnection || (it.scope == Scope::EachConnection && !is_busy)
+        });
+        self.lost = (self.lost << 1 | u64::from(is_on_link)) % (1 << WINDOW);
+        if is_on_link {
+            let is_broken =
+                self.lost.count_ones() >= MIN_LOST || self.lost.trailing_ones() >= MIN_SLOW as u32;
+            return is_broken && !surroundings.do_most_lose_packets;
+        }
+        // The list of stalls has it already, together with those that no poll has met.
+        let is_stall = snapshot.pings.sent > 0
+            && wait.is_some_and(|it| {
+                it.scope == Scope::Node && it.seconds() >= find_tolerated_wait(surroundings.limits)
+            });
+        is_busy || !(is_stall || surroundings.are_most_late)
     }
 
     /// Adds a response time to those that show what is usual. A slow reply does not if its node is busy, or may be so.

@@ -7,11 +7,14 @@ use super::busy_time::{CommandReading, Counter};
 use super::facts::{Activity, TimeUse};
 use crate::counters::Span;
 use crate::model::event_log::stall::{CLIENT_PAUSE, StallCause};
-use crate::model::node_snapshot::pings::{SHORTEST_STALL, Wait};
+use crate::model::node_snapshot::pings::{SHORTEST_STALL, Scope, Wait};
 use crate::model::time::MonotonicTime;
 
 /// Seconds from which a wait has ended with a later poll, and so may be much longer than its stall.
 const INEXACT_WAIT: f64 = 2.0;
+
+/// Share of a stall that a thread spends on a CPU if its own work is the cause.
+const MIN_CPU_SHARE: f64 = 0.4;
 
 /// What a node has done between two readings.
 pub(super) struct Period<'a> {
@@ -54,19 +57,35 @@ pub(super) fn is_of_module(command: &str) -> bool {
     command.contains('.')
 }
 
+/// Whether a command sleeps, or waits for a disk or for another server.
+pub fn waits_by_design(command: &str) -> bool {
+    matches!(command, "debug" | "save" | "migrate" | "flushall" | "config|rewrite" | CLIENT_PAUSE)
+}
+
 impl Period<'_> {
+    /// Whether the thread was on a CPU for far less than the `seconds` of its stalls. Servers measure their work by the clock, so
+    /// any work seems slow then.
+    pub(super) fn has_lacked_cpu(&self, cause: &StallCause, seconds: f64) -> bool {
+        let needs_cpu = match cause {
+            StallCause::Command(name) => !waits_by_design(name),
+            StallCause::Fork | StallCause::Expiry | StallCause::Eviction => true,
+            StallCause::Unknown => false,
+        };
+        let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span);
+        let Some(cpu) = busy.and_then(|busy| busy.cpu).filter(|_| needs_cpu) else { return false };
+        // The usual work varies, so only half of it is certain.
+        let usual = self.calm.and_then(|time| time.busy.cpu).unwrap_or(0.0) / 2.0;
+        cpu * self.span.seconds - usual * (self.span.seconds - seconds).max(0.0) < seconds * MIN_CPU_SHARE
+    }
+
     /// The cause, the seconds and the latest end of each stall, oldest first.
-    pub(super) fn find_stalls(
-        &self,
-        waits: &[Wait],
-        is_confirmed: bool,
-    ) -> Vec<(StallCause, f64, MonotonicTime)> {
+    pub(super) fn find_stalls(&self, waits: &[Wait]) -> Vec<(StallCause, f64, MonotonicTime)> {
         let all = self.list_work(!waits.is_empty());
         let mut left: f64 = all.iter().map(|work| work.seconds).sum();
         let main = all.iter().max_by(|a, b| (a.seconds * a.weight).total_cmp(&(b.seconds * b.weight)));
         let (mut stalls, mut explained) = (Vec::new(), 0.0);
         for wait in waits {
-            let waited = wait.seconds();
+            let (waited, is_confirmed) = (wait.seconds(), wait.scope == Scope::Node);
             let needed = waited * if waited < INEXACT_WAIT { 0.75 } else { 0.5 };
             let work = main.filter(|_| left >= needed);
             // Several shorter stalls do not prove that a long wait was one. They are counted below, and forks always are.

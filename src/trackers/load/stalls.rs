@@ -1,4 +1,4 @@
-//! Collects the waits for a node, and keeps its recent stalls.
+//! Counts the stalls of each node, and keeps the recent ones.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +12,7 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
 use crate::model::event_log::stall::{Stall, StallCause};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::pings::{Delivery, SHORTEST_STALL, Wait};
+use crate::model::node_snapshot::pings::SHORTEST_STALL;
 use crate::model::time::MonotonicTime;
 
 /// Seconds in which further stalls of a node with the same cause are no new event, unless they are twice as long.
@@ -21,54 +20,25 @@ const EVENT_INTERVAL: f64 = 60.0;
 /// Seconds in which repeated stalls add up.
 pub const STALL_WINDOW: f64 = 300.0;
 /// Number of stalls that are counted for a finding. So many of the shortest fill the window.
-const MAX_COUNTED: usize = 1200;
+pub(super) const MAX_COUNTED: usize = 1200;
 /// Number of long stalls that are stored of one node.
 const MAX_PER_NODE: usize = 8;
 /// By how much the time of an entry of the slow log may be off.
 const SLOW_LOG_PRECISION: Duration = Duration::from_secs(2);
 
 /// Seconds from which a wait is counted as a stall.
-pub fn find_shortest_stall(limits: &Limits) -> f64 {
+pub(super) fn find_shortest_stall(limits: &Limits) -> f64 {
     SHORTEST_STALL.min(limits.node_response_seconds)
 }
 
-/// The long waits for a node since its last reply to INFO commandstats.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Waits {
-    /// The first of the queries in a row without a reply.
-    since: Option<MonotonicTime>,
-    /// Oldest first. They do not overlap.
-    pub(super) all: Vec<Wait>,
-    /// Whether it is proved that the server was blocked.
-    pub(super) is_confirmed: bool,
-}
-
-impl Waits {
-    /// Adds the waits for PINGs, and that for the poll. The path to the node takes the `usual` seconds.
-    pub(super) fn add_query(
-        &mut self,
-        view: &ClusterView,
-        snapshot: &NodeSnapshot,
-        usual: f64,
-        limits: &Limits,
-    ) {
-        let shortest = usual + find_shortest_stall(limits);
-        self.all.extend(snapshot.pings.waits.iter().filter(|wait| wait.seconds() >= shortest));
-        self.all.truncate(MAX_COUNTED);
-        let start = *self.since.get_or_insert(snapshot.queried_at);
-        let Some(response) = view.measure_response(snapshot).filter(|_| snapshot.info.is_ok()) else {
-            return;
-        };
-        self.since = None;
-        let end = snapshot.queried_at.plus(response);
-        let mut wait = Wait { replied_at: MonotonicTime::default(), start, end, delivery: Delivery::Unknown };
-        if wait.seconds() > limits.node_response_seconds {
-            while let Some(same) = self.all.pop_if(|other| other.end > start) {
-                wait = Wait { start: same.start.min(start), end, ..same };
-            }
-            self.all.push(wait);
-        }
-    }
+/// Seconds from which repeated stalls are reported. A user who has raised a limit for replies wants no alert for shorter waits.
+pub fn find_tolerated_wait(limits: &Limits) -> f64 {
+    let is_raised = limits.node_response_seconds > Limits::default().node_response_seconds;
+    limits.slow_reply_seconds.max(if is_raised {
+        limits.node_response_seconds
+    } else {
+        find_shortest_stall(limits)
+    })
 }
 
 impl NodeLoad {
@@ -78,6 +48,7 @@ impl NodeLoad {
         let mut all = self.stalls[self.stalls.len().saturating_sub(MAX_COUNTED - 1)..].to_vec();
         all.insert(all.partition_point(|other| other.before <= stall.before), stall.clone());
         self.stalls = all.into();
+        self.new_stalls.push(stall.clone());
     }
 
     /// A finding about repeated stalls can last for a further window after the last one.
@@ -154,7 +125,15 @@ impl RecentStalls {
             let before = view.polled_at.minus(Duration::from_secs_f64(age));
             let after = before.minus(Duration::from_secs_f64(entry.seconds));
             let (label, cause) = (Arc::clone(&member.label), StallCause::Command(name));
-            let stall = Stall { node: member.id, label, cause, seconds: entry.seconds, after, before };
+            let stall = Stall {
+                node: member.id,
+                label,
+                cause,
+                seconds: entry.seconds,
+                after,
+                before,
+                lacked_cpu: false,
+            };
             if self.all.iter().any(|known| stands_for(known, &stall)) {
                 continue;
             }

@@ -1,7 +1,7 @@
 //! Measures how busy each node is, with what, and how fast it replies. Reported by `shard_overloaded`, `node_saturated`,
 //! `node_slow` and `node_stalled`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,18 +11,21 @@ use super::busy_time::{CommandReading, Reading};
 use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
+use super::slow_log::{Permission, SlowLogTracker};
 use super::stall_causes::Period;
-use super::stalls::{RecentStalls, Waits, find_shortest_stall};
+use super::stalls::{RecentStalls, find_shortest_stall};
 use super::time_use::measure_time_use;
+use super::waits::Waits;
 use crate::counters::{Continuity, Readings, Window};
 use crate::model::check_limits::Limits;
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::stall::Stall;
+use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::pings::Scope;
 use crate::model::time::MonotonicTime;
-use crate::parse::slow_log::{SlowLog, SlowLogFailure};
+use crate::parse::slow_log::SlowLog;
 
 /// The load is measured over 15 seconds. Polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
@@ -32,8 +35,6 @@ const MIN_SECONDS: f64 = 0.9;
 const USUAL_INTERVAL: f64 = 300.0;
 /// Time between two readings of the slow log of a node that stays saturated or slow.
 const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
-/// The same for other nodes, if its length stays the same. That of a full log always does.
-const FULL_SLOW_LOG_INTERVAL: Duration = Duration::from_secs(300);
 
 /// One process of a node.
 #[derive(Clone, Debug, Default)]
@@ -46,8 +47,7 @@ struct Process {
     waits: Waits,
     /// The last time use without a stall in it.
     calm_use: Option<Arc<TimeUse>>,
-    /// The length of the slow log, and when it is read again if that stays the same.
-    slow_log_length: Option<(u64, MonotonicTime)>,
+    slow_log: SlowLogTracker,
     slow_log_due_at: MonotonicTime,
     has_new_slow_log: bool,
     load: NodeLoad,
@@ -59,22 +59,22 @@ pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
     #[serde(skip)]
     processes: BTreeMap<NodeId, Box<Process>>,
+    #[serde(skip)]
+    slow_log_permission: Permission,
 }
 
 impl LoadTracker {
-    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. For the `blocked` nodes,
-    /// it is proved that their last late reply was no delay on the exporter's path.
+    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         clocks: &[Option<ClockOffset>],
-        blocked: &BTreeSet<NodeId>,
         limits: &Limits,
     ) -> Vec<NodeLoad> {
         self.processes.retain(|id, _| view.member(*id).is_some());
         self.stalls.forget_old(view, limits);
-        let usual_times = view.members.iter().map(|member| self.processes.get(&member.id)?.replies.usual());
-        let surroundings = Surroundings::new(view, usual_times, limits);
+        let replies = view.members.iter().map(|member| Some(&self.processes.get(&member.id)?.replies));
+        let surroundings = Surroundings::new(view, replies, limits);
         // If no node replies, the exporter may have waited only for its own network.
         let is_blind = view.are_all_silent();
         let mut loads = Vec::with_capacity(view.members.len());
@@ -86,8 +86,8 @@ impl LoadTracker {
                 continue;
             };
             process.follow_restart(snapshot);
-            process.waits.add_query(view, snapshot, process.replies.usual().unwrap_or(0.0), limits);
-            process.waits.is_confirmed |= blocked.contains(&member.id);
+            let usual = Duration::from_secs_f64(process.load.usual_response.unwrap_or(0.0));
+            process.waits.add_query(view, snapshot, *clock, usual, limits);
             process.load.forget_old_stalls(view.polled_at, limits);
             for stall in process.add_counters(member, snapshot, limits) {
                 process.load.count_stall(&stall);
@@ -97,22 +97,31 @@ impl LoadTracker {
             }
             let busy = process.load.busy.map(|busy| busy.share);
             if !is_blind {
-                process.load.slow_replies = process.replies.add_query(member, *clock, busy, &surroundings);
+                process.load.slow_replies = process.replies.add_query(member, busy, &surroundings);
+                process.load.usual_response = process.replies.usual();
                 process.judge(snapshot.queried_at, limits);
             }
-            process.follow_slow_log(snapshot);
+            process.slow_log.update(
+                snapshot,
+                view.wall_clock,
+                &mut self.slow_log_permission,
+                &mut process.load,
+            );
             if std::mem::take(&mut process.has_new_slow_log) {
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
             }
             loads.push(if member.info().is_some() { process.load.clone() } else { NodeLoad::default() });
             process.load.needs_slow_log = false;
+            process.load.new_stalls.clear();
         }
         loads
     }
 
     /// Stores the slow log of a node, for the next polls.
     pub(crate) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
+        self.slow_log_permission.add_result(log.as_ref().err().copied());
         if let Some(process) = self.processes.get_mut(&node) {
+            process.slow_log.add_entries(log.as_deref().unwrap_or_default());
             process.load.slow_log = Some(log);
             process.has_new_slow_log = true;
         }
@@ -122,11 +131,27 @@ impl LoadTracker {
 impl Process {
     /// Forgets what another process has done. Loading data keeps a thread busy by design, so that time is forgotten, too.
     fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
-        if snapshot.is_loading()
-            || (snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted)
-        {
-            self.load.stall_totals = std::mem::take(self).load.stall_totals;
+        let is_restarted = snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted;
+        if is_restarted || snapshot.is_loading() {
+            let old = std::mem::take(self);
+            (self.load.stall_totals, self.slow_log, self.readings) =
+                (old.load.stall_totals, old.slow_log, old.readings);
+            self.readings.clear();
         }
+        if is_restarted {
+            self.slow_log.follow_restart();
+        }
+    }
+
+    /// Takes the proven waits as stalls, where no counters can show their cause.
+    fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
+        let mut stalls = Vec::new();
+        for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
+            let (label, cause, seconds) = (Arc::clone(&member.label), StallCause::Unknown, wait.seconds());
+            let (after, before) = (wait.start, wait.end);
+            stalls.push(Stall { node: member.id, label, cause, seconds, after, before, lacked_cpu: false });
+        }
+        stalls
     }
 
     /// Adds the counters in a reply, and returns the stalls that they show.
@@ -138,6 +163,9 @@ impl Process {
         let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
         self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
         self.command_readings.follow(snapshot);
+        if snapshot.command_counts.is_none() {
+            return self.take_unexplained_stalls(member);
+        }
         let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
         self.load.stall_totals.get_or_insert_default();
         let step = self.command_readings.add(snapshot, reading.at, now.clone(), WINDOW);
@@ -152,13 +180,13 @@ impl Process {
         {
             busy.share = busy.share.max(time.total()).min(1.0);
         }
-        let waits = std::mem::take(&mut self.waits);
         let Some((span, last)) = step.filter(|(span, _)| !span.was_reset) else {
             self.load.needs_slow_log = now.has_slow_command(limits.node_response_seconds);
-            return Vec::new();
+            return self.take_unexplained_stalls(member);
         };
+        let waits = std::mem::take(&mut self.waits.decided);
         let (calm, shortest) = (self.calm_use.as_deref(), find_shortest_stall(limits));
-        let has_aof = !waits.all.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
+        let has_aof = !waits.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
         let period = Period {
             now: &now,
             last: &last,
@@ -168,10 +196,19 @@ impl Process {
             shortest,
             shortest_alone: limits.node_response_seconds,
         };
-        let mut stalls = Vec::new();
-        for (cause, seconds, before) in period.find_stalls(&waits.all, waits.is_confirmed) {
-            let label = Arc::clone(&member.label);
-            stalls.push(Stall { node: member.id, label, cause, seconds, after: last.reading.at, before });
+        let (found, mut stalls) = (period.find_stalls(&waits), Vec::new());
+        let explained = found.iter().filter(|it| it.0 != StallCause::Unknown).map(|it| it.1).sum();
+        for (cause, seconds, before) in found {
+            let (label, lacked_cpu) = (Arc::clone(&member.label), period.has_lacked_cpu(&cause, explained));
+            stalls.push(Stall {
+                node: member.id,
+                label,
+                cause,
+                seconds,
+                after: last.reading.at,
+                before,
+                lacked_cpu,
+            });
         }
         let last_stall = stalls.last().or(self.load.stalls.last()).map(|stall| stall.before);
         if last_stall <= self.command_readings.since_first().map(|(_, first)| first.reading.at) {
@@ -180,21 +217,6 @@ impl Process {
             self.calm_use = Some(Arc::new(measure_time_use(&now, &last, span)));
         }
         stalls
-    }
-
-    /// Has a slow log read that may have new entries. A node logs each refusal, so the exporter's user must be known to have
-    /// that right, or another right of administrators.
-    fn follow_slow_log(&mut self, snapshot: &NodeSnapshot) {
-        let (Ok(length), now) = (&snapshot.slowlog_length, snapshot.queried_at) else { return };
-        let (known, due_at) = self.slow_log_length.get_or_insert((*length, now.plus(SLOW_LOG_INTERVAL)));
-        if length != known || (*length > 0 && *due_at <= now) {
-            (*known, *due_at) = (*length, now.plus(FULL_SLOW_LOG_INTERVAL));
-            self.load.needs_slow_log |= match self.load.slow_log {
-                None => snapshot.user_names.is_ok(),
-                Some(Ok(_) | Err(SlowLogFailure::Failed)) => true,
-                Some(Err(_)) => false,
-            };
-        }
     }
 
     /// Decides whether the node is saturated, and what is usual for it.

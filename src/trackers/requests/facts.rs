@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::rate_before_fault::RateBeforeFault;
+use crate::model::cluster_view::Member;
 use crate::model::command_kinds::CommandName;
 use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE};
 use crate::model::time::MonotonicTime;
@@ -299,4 +300,9 @@ impl NodeRequests {
             None => self.error_totals.push((code, count.round())),
         }
     }
+}
+
+/// Whether a node owns slots, or is a replica from which applications read.
+pub fn serves_clients(member: &Member, requests: &NodeRequests) -> bool {
+    member.owns_slots() || requests.recent.as_ref().is_some_and(|rates| rates.successful > 0.0)
 }

@@ -78,7 +78,8 @@ impl RequestTracker {
             let (counters, role) =
                 (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
             let is_slow = member.owns_slots() && conditions.slow.contains(&member.id);
-            let loses_requests = conditions.losing.contains(&member.id) || (is_slow && signs.is_slow);
+            let loses_requests =
+                conditions.losing.contains(&member.id) || (is_slow && (signs.is_slow || signs.has_stalled));
             let (usual, is_impaired) = (role.baseline.usual(), loses_requests || is_slow);
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())

@@ -1,20 +1,20 @@
 //! Gaps in service add up. They are kept for an hour, and reported by `slots_flapping` and `slots_interrupted`.
 //!
-//! A restart of an owner is a gap, also if no poll falls into it.
+//! A restart or a long stall of an owner is a gap, also if no poll falls into it.
 //!
-//! No gap begins during a pause of the exporter, or while most nodes are silent or slow to it. With
+//! No gap begins during a pause of the exporter, or while most nodes are silent to it. With
 //! `cluster-require-full-coverage` the failure of one shard stops all others, but the gap is only that of the failed shard.
 
 pub(super) mod facts;
 mod stalls;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::clock_offset::ClockOffset;
+use crate::load::NodeLoad;
+use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use crate::model::errors::QueryError;
@@ -23,10 +23,9 @@ use crate::model::gap_reason::GapReason;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
 use crate::requests::WritePauses;
-use crate::service_signs::is_late;
 use crate::{MAX_POLL_INTERVALS, RATE_WINDOW};
 use facts::{Gap, MAX_GAP_AGE, ServiceRecord};
-use stalls::StallTracker;
+use stalls::OwnerStalls;
 
 /// Seconds for which a primary refuses commands after its start (`CLUSTER_WRITABLE_DELAY`).
 const MIN_RESTART_GAP: f64 = 2.0;
@@ -34,7 +33,7 @@ const MIN_RESTART_GAP: f64 = 2.0;
 /// What other trackers show about the members. The lists are by index of the member.
 pub(crate) struct MemberFacts<'a> {
     pub(crate) signs: &'a [ServiceSigns],
-    pub(crate) clocks: &'a [Option<ClockOffset>],
+    pub(crate) loads: &'a [NodeLoad],
     pub(crate) pauses: &'a WritePauses,
 }
 
@@ -45,7 +44,7 @@ pub(crate) struct GapTracker {
     /// The gaps that have not ended.
     open: Vec<OpenGap>,
     #[serde(skip)]
-    stalls: StallTracker,
+    stalls: OwnerStalls,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -57,36 +56,41 @@ struct OpenGap {
 }
 
 impl GapTracker {
-    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. Returns the owners whose counters show that they were blocked.
+    /// Adds the time from the `last` poll to this one.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
         facts: &MemberFacts<'_>,
         interval: Duration,
-        max_response: f64,
-    ) -> BTreeSet<NodeId> {
+        limits: &Limits,
+    ) {
         if view.polled_at.duration_since(last.polled_at) <= interval * MAX_POLL_INTERVALS {
-            self.add_time(view, last, facts, max_response);
+            self.add_time(view, last, facts);
         }
         for open in &mut self.open {
             open.add_evidence(view);
         }
-        let (by_counters, by_slow_log) = self.stalls.update(view, facts.clocks, max_response);
-        for (id, after) in by_counters.iter().chain(&by_slow_log) {
-            let owner = view.member(*id).map(|owner| &owner.label);
-            for gap in self
-                .select_gaps(|gap| !gap.is_confirmed && gap.owner.as_ref() == owner && gap.began_at >= *after)
-            {
-                gap.is_confirmed = true;
+        self.record.stalled = self.stalls.update(view, last, facts.loads, limits);
+        for stalled in self.record.stalled.clone() {
+            if let Some(since) = stalled.silent_since {
+                let is_meant =
+                    |gap: &Gap| gap.owner.as_ref() == Some(&stalled.owner) && gap.began_at >= since;
+                self.select_gaps(is_meant).for_each(|gap| gap.is_confirmed = true);
+            }
+            let is_open = self.open.iter().any(|open| !open.gap.slots.is_disjoint(&stalled.slots));
+            if !is_open {
+                self.record.add_stalls(&stalled);
             }
         }
-        by_counters.into_iter().map(|(id, _)| id).collect()
     }
 
     /// Adds a gap for each of the `new` restarts that has interrupted an owner between two polls.
     pub(crate) fn add_restarts(&mut self, view: &ClusterView, new: &[Restart], interval: Duration) {
         for restart in new.iter().filter(|restart| restart.last_seen.was_owner) {
+            let is_before =
+                |gap: &Gap| gap.owner.as_ref() == Some(&restart.label) && gap.began_at > restart.last_seen.at;
+            self.select_gaps(is_before).for_each(|gap| gap.is_confirmed = true);
             let Some(owner) = view.member(restart.node) else { continue };
             let is_observed =
                 view.polled_at.duration_since(restart.last_seen.at) <= interval * MAX_POLL_INTERVALS;
@@ -122,18 +126,12 @@ impl GapTracker {
         self.open.iter_mut().map(|open| &mut open.gap).chain(ended).filter(move |gap| is_meant(gap))
     }
 
-    fn add_time(
-        &mut self,
-        view: &ClusterView,
-        last: &ClusterView,
-        facts: &MemberFacts<'_>,
-        max_response: f64,
-    ) {
+    fn add_time(&mut self, view: &ClusterView, last: &ClusterView, facts: &MemberFacts<'_>) {
         let elapsed = view.polled_at.duration_since(last.polled_at);
         for OpenGap { gap, .. } in self.open.iter_mut().filter(|_| !view.is_blind()) {
             gap.seconds += elapsed.as_secs_f64();
         }
-        if are_most_silent(view, max_response) {
+        if are_most_silent(view) {
             return;
         }
         // A slot that changes its owner during a poll may be claimed by no node.
@@ -205,14 +203,16 @@ impl GapTracker {
             brief_gaps.push(gap.clone());
             gap.brief_seconds = 0.0;
         }
-        ServiceRecord { brief_gaps, ..self.record.clone() }
+        let stalled = std::mem::take(&mut self.record.stalled);
+        ServiceRecord { brief_gaps, stalled, ..self.record.clone() }
     }
 
     /// The owners whose slots have had more than one gap in the last minute.
     pub(crate) fn find_interrupted_owners(&self, view: &ClusterView) -> Vec<NodeId> {
         let gaps = self.record.gaps.iter().chain(self.open.iter().map(|open| &open.gap));
-        let recent =
-            Vec::from_iter(gaps.filter(|gap| view.polled_at.seconds_since(gap.began_at) <= RATE_WINDOW));
+        let recent = Vec::from_iter(
+            gaps.filter(|gap| gap.is_confirmed && view.polled_at.seconds_since(gap.began_at) <= RATE_WINDOW),
+        );
         let count_gaps =
             |owner: &Member| recent.iter().filter(|gap| !gap.slots.is_disjoint(&owner.slots)).count();
         view.owners().filter(|owner| count_gaps(owner) > 1).map(|owner| owner.id).collect()
@@ -250,9 +250,9 @@ impl OpenGap {
     }
 }
 
-fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {
+fn are_most_silent(view: &ClusterView) -> bool {
     let queried = view.members.iter().filter(|member| member.snapshot.is_some() && !member.is_failed);
-    let replying = queried.clone().filter(|member| member.info().is_some() && !is_late(member, max_response));
+    let replying = queried.clone().filter(|member| member.info().is_some());
     replying.count() * 2 < queried.count().max(1)
 }
 

@@ -124,9 +124,14 @@ fn compare_slots(result: &PollResult) {
     let fires = |code| matches!(find_state(result, code), Some(CheckState::Firing(_)));
     let uncovered = read("slots_uncovered");
     assert_eq!(read("slots_covered"), uncovered.map(|slots| SLOTS - slots));
+    // Otherwise `slots_uncovered` pages in its place, for slots that open connections still reach.
+    let pages_for_refusals = result
+        .check_results
+        .iter()
+        .any(|it| it.check.code == "connections_refused" && it.severity == Severity::P1);
     match find_state(result, "slots_uncovered") {
         Some(CheckState::Clear) => assert_eq!(uncovered, Some(0.0), "slots_uncovered is clear"),
-        Some(CheckState::Firing(findings)) if result.has_majority => {
+        Some(CheckState::Firing(findings)) if result.has_majority && pages_for_refusals => {
             let stated = findings.iter().map(|finding| find_number(finding, "count")).sum::<Option<f64>>();
             assert!(
                 uncovered > Some(0.0) && (stated.is_none() || stated == uncovered),

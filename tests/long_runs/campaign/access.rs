@@ -48,7 +48,9 @@ fn minimal_acl_allows_all_commands_of_the_exporter_and_no_others() {
     let refused: Vec<_> = log
         .lines()
         .zip(log.lines().skip(1))
-        .filter(|(key, command)| *key == "object" && !["cluster|migration", "acl|users"].contains(command))
+        .filter(|(key, command)| {
+            *key == "object" && !["cluster|migration", "acl|users", "slowlog|get"].contains(command)
+        })
         .collect();
     assert!(refused.is_empty(), "{taken:?}: {refused:?}");
 

@@ -33,6 +33,12 @@ def fetch_incidents() -> list[lab.Json]:
     return [*reply["incidents"], *reply["incidents_without_alert"]]
 
 
+def fetch_unserved_seconds() -> dict[str, float]:
+    """Returns the spent error budget by reason, in seconds of the whole cluster."""
+    result = fetch(PROMETHEUS, "/api/v1/query?query=rediscluster_slots_unserved_seconds_total/16384")["data"]["result"]
+    return {series["metric"]["reason"]: float(series["value"][1]) for series in result}
+
+
 class Monitoring:
     def __init__(self, binary: str, folder: Path, out: Path, seeds: list[str], ignores_commands: bool) -> None:
         self.files, self.out = folder / "monitoring", out

@@ -107,6 +107,8 @@ def describe_day(day: Record, verdict: judge.Verdict) -> Iterable[str]:
         stall = f"; the longest stall of the machine was {event['longest_stall']:.1f} s" if "longest_stall" in event else ""
         since = event["since"] if "since" in event else event["at"]
         yield f"  {format_time(day, since)} {event['event']}{until}{stall}"
+        if "unserved" in event:
+            yield "Unserved time: " + ", ".join(f"{seconds:.2f} s {reason}" for reason, seconds in event["unserved"].items())
     if day.events:
         verdicts = collections.Counter(poll["verdict"] for poll in day.polls)
         yield from ["Requests:", *describe_applications(day)]

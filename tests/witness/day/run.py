@@ -14,7 +14,7 @@ import lab
 from day import record, schedule, servers
 from day.applications import Applications
 from day.maintenance import Maintenance
-from day.monitoring import Monitoring
+from day.monitoring import Monitoring, fetch_unserved_seconds
 from witness_run import note_stalls
 
 
@@ -63,7 +63,8 @@ def run_day(binary: str, folder: Path, out: Path, server: str, seconds: int, ign
         record.append(out, "events", event=name, since=since, is_work=is_work)
     time.sleep(max(0, start + seconds - time.time()))
     monitoring.record_waiting_notifications()
-    record.append(out, "events", event="end", longest_stall=max((late for _, late in stalls), default=0))
+    longest_stall = max((late for _, late in stalls), default=0)
+    record.append(out, "events", event="end", longest_stall=longest_stall, unserved=fetch_unserved_seconds())
 
 
 def main(plan: lab.Json) -> None:

@@ -1,7 +1,7 @@
 //! The signs that a node does not serve its clients. They are worked out once in each poll. The coverage of the slots, priorities,
 //! the impact, gaps and the records of incidents all read them.
 //!
-//! The view has the signs that two polls show. `trackers::service_signs` adds those that need limits, clocks or a list of clients.
+//! The view has the signs that two polls show. `trackers::service_signs` adds those that need the stalls or a list of clients.
 
 use super::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
@@ -34,8 +34,10 @@ pub struct ServiceSigns {
     pub feeds_replica: bool,
     /// Whether its process or host has ended: nothing accepts connections there, and no peer is connected to it.
     pub has_ended: bool,
-    /// Whether it accepts connections, and replies too late or has just stopped replying.
+    /// Whether it accepts connections, and has stopped replying.
     pub is_slow: bool,
+    /// Whether this poll has found a stall that is longer than a reply may take.
+    pub has_stalled: bool,
     pub is_loading: bool,
     /// Whether it reports `cluster_state:fail`.
     pub is_refusing: bool,

@@ -12,6 +12,9 @@ use crate::model::time::MonotonicTime;
 /// The command that blocks clients without taking time, by its name in INFO commandstats.
 pub const CLIENT_PAUSE: &str = "client|pause";
 
+/// Ends a sentence about work during which the thread was mostly not on a CPU.
+pub const LACK_OF_CPU: &str = "but got little CPU time: a CPU limit, a busy host or swap can cause that";
+
 /// What blocked a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -53,20 +56,24 @@ struct StoredStall {
     before: MonotonicTime,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_eviction: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    lacked_cpu: bool,
 }
 
 impl From<Stall> for StoredStall {
-    fn from(Stall { node, label, cause, seconds, after, before }: Stall) -> Self {
+    fn from(Stall { node, label, cause, seconds, after, before, lacked_cpu }: Stall) -> Self {
         let is_eviction = cause == StallCause::Eviction;
         let cause = if is_eviction { StallCause::Unknown } else { cause };
-        Self { node, label, cause, seconds, after, before, is_eviction }
+        Self { node, label, cause, seconds, after, before, lacked_cpu, is_eviction }
     }
 }
 
 impl From<StoredStall> for Stall {
-    fn from(StoredStall { node, label, cause, seconds, after, before, is_eviction }: StoredStall) -> Self {
+    fn from(
+        StoredStall { node, label, cause, seconds, after, before, lacked_cpu, is_eviction }: StoredStall,
+    ) -> Self {
         let cause = if is_eviction { StallCause::Eviction } else { cause };
-        Self { node, label, cause, seconds, after, before }
+        Self { node, label, cause, seconds, after, before, lacked_cpu }
     }
 }
 
@@ -81,6 +88,8 @@ pub struct Stall {
     /// The times between which it happened.
     pub after: MonotonicTime,
     pub before: MonotonicTime,
+    /// Whether the thread was mostly not on a CPU. The `cause` is then only what it was doing.
+    pub lacked_cpu: bool,
 }
 
 impl Stall {
@@ -106,6 +115,7 @@ impl Stall {
         let (node, time) = (&self.label, format(self.seconds));
         match &self.cause {
             StallCause::Unknown => format!("{node} was blocked for {time}, and no command explains that"),
+            cause if self.lacked_cpu => format!("{} took {time} on {node}, {LACK_OF_CPU}", cause.describe()),
             cause => format!("{} blocked {node} for {time}", cause.describe()),
         }
     }

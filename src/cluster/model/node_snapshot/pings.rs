@@ -10,8 +10,15 @@ pub const SHORTEST_STALL: f64 = 0.25;
 pub struct Pings {
     /// Their number since the first connection.
     pub sent: u64,
-    /// The long waits that have ended since the previous poll, oldest first. Those for the reply of a poll are included.
+    /// The waits for late replies that have ended since the previous poll, oldest first. Those for the reply of a poll are included.
     pub waits: Vec<Wait>,
+}
+
+impl Pings {
+    /// The wait that has held up a query which was sent at this time.
+    pub fn find_wait(&self, queried_at: MonotonicTime) -> Option<&Wait> {
+        self.waits.last().filter(|wait| wait.end >= queried_at)
+    }
 }
 
 /// A time in which the exporter ran, and a node did not reply.
@@ -21,7 +28,7 @@ pub struct Wait {
     pub replied_at: MonotonicTime,
     pub start: MonotonicTime,
     pub end: MonotonicTime,
-    pub delivery: Delivery,
+    pub scope: Scope,
 }
 
 impl Wait {
@@ -31,14 +38,24 @@ impl Wait {
     }
 }
 
-/// What TCP shows about a request without a reply. A host acknowledges it even while the server is blocked.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Delivery {
-    /// The request may not have reached the host.
-    #[default]
+/// What PINGs on further connections show about a wait. A stall holds up all connections until the same instant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// They were not sent, or they have failed.
     Unknown,
-    /// The host of the node has acknowledged it.
-    ToHost,
-    /// A proxy in front of the exporter may have acknowledged it.
-    ToHostOrProxy,
+    /// One of them was served meanwhile, so the network has lost or delayed a packet.
+    OneConnection,
+    /// They were late, too, but their replies came at different times.
+    EachConnection,
+    /// Their replies came together, but a proxy or a link may have held them back.
+    NodeOrPath,
+    /// Their replies came together, and other nodes have replied meanwhile.
+    Node,
+}
+
+impl Scope {
+    /// Whether the wait has ended for all connections at once.
+    pub fn has_common_end(self) -> bool {
+        matches!(self, Self::Node | Self::NodeOrPath)
+    }
 }

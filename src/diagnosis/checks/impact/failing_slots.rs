@@ -51,7 +51,7 @@ pub(in crate::checks) fn slots_failing_with(context: &Context<'_>, uncovered: &S
     uncovered.union(context.cache.refused_slots.get_or_init(|| {
         let is_relaxed =
             context.replying_nodes().any(|node| node.setting("cluster-require-full-coverage") == Some("no"));
-        if is_relaxed { SlotSet::new() } else { refused_slots(context, true) }
+        if is_relaxed { SlotSet::new() } else { refused_slots(context) }
     }))
 }
 

@@ -29,13 +29,9 @@ pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>)
     refusing
 }
 
-/// The slots whose owners run and refuse every command. While slots are uncovered, the other owners refuse theirs at once;
-/// otherwise only those that do so lastingly count.
-pub(in crate::checks) fn refused_slots(context: &Context<'_>, is_any_uncovered: bool) -> SlotSet {
-    match is_any_uncovered {
-        true => join_refused_slots(context, refusing_primaries(context)),
-        false => join_refused_slots(context, lastingly_refusing_primaries(context).into_iter()),
-    }
+/// The slots whose owners run and refuse every command.
+pub(super) fn refused_slots(context: &Context<'_>) -> SlotSet {
+    join_refused_slots(context, refusing_primaries(context))
 }
 
 /// The slots of these primaries on which all commands fail, and not only writes.

@@ -5,14 +5,15 @@ use crate::checks::framework::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
 use crate::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
-use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse};
+use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse, waits_by_design};
 
 /// Factor by which a rate or a time must have grown to be a cause.
 const GROWTH: f64 = 2.0;
 /// Seconds from which a call is slow, whatever it took before.
 const SLOW_CALL: f64 = 0.002;
-/// Seconds from which a call is the cause even if the thread waits during it.
+/// Seconds from which a call is the cause even if the thread waits during it, and the share of its busy time that it must run.
 const LONG_CALL: f64 = 0.01;
+const MIN_CPU_OF_LONG_CALLS: f64 = 0.25;
 /// Busy share from which a primary has no room for the slots of another.
 const NO_ROOM: f64 = 0.7;
 /// Bytes per read or write from which the size of requests or replies costs more than their number.
@@ -74,7 +75,7 @@ pub(in crate::checks) fn find_load_cause(context: &Context<'_>, node: Node<'_>) 
             let rate = rate(|it| it.traffic.connections);
             (format!("new connections take about {share} of its time ({rate})"), "connection_storm")
         }
-        (Activity::Waiting, _) => (describe_waiting(node, time), "thread_waits"),
+        (Activity::Waiting, _) => (describe_waiting(time), "thread_waits"),
     };
     Some(LoadCause { text, situation, activity })
 }
@@ -180,9 +181,10 @@ fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse
 /// The activity that has grown most, or else the largest. Commands count as one only if a single command takes most of their time.
 fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
     let command = time.commands.first();
-    let is_long = command.is_some_and(|it| it.seconds_per_call() >= LONG_CALL);
+    let long = command.filter(|it| it.seconds_per_call() >= LONG_CALL);
+    let min_cpu = long.map_or(0.5, |it| if waits_by_design(&it.name) { 0.0 } else { MIN_CPU_OF_LONG_CALLS });
     // Commands take longer by the clock if the thread is often without a processor.
-    if time.busy.cpu.is_some_and(|cpu| cpu < time.total() / 2.0) && !is_long {
+    if time.busy.cpu.is_some_and(|cpu| cpu < time.total() * min_cpu) {
         return Activity::Waiting;
     }
     let weigh = |activity: &Activity| {
@@ -214,13 +216,15 @@ fn describe_inner_command(script: &CommandTime, time: &TimeUse) -> Option<String
         .then(|| format!(", mostly in {}", format_command(&inner.name)))
 }
 
-fn describe_waiting(node: Node<'_>, time: &TimeUse) -> String {
-    let has_aof = node.unsigned("aof_enabled") == Some(1);
-    let what = if has_aof { "the disk of its AOF, a processor or swap" } else { "a processor or swap" };
-    format!(
-        "its thread waits for {what} and runs only {} of the time",
-        format_percent(time.busy.cpu.unwrap_or(0.0))
-    )
+/// Even without an AOF, the thread writes its log and `nodes.conf`, and a replica stores a full sync.
+fn describe_waiting(time: &TimeUse) -> String {
+    let cpu = format_percent(time.busy.cpu.unwrap_or(0.0));
+    let long = time
+        .commands
+        .first()
+        .filter(|it| it.seconds_per_call() >= LONG_CALL && it.share >= time.total() / 2.0);
+    let during = long.map(|it| format!(", mostly during {}", format_command(&it.name))).unwrap_or_default();
+    format!("its thread runs only {cpu} of the time, and waits for a disk, a processor or swap{during}")
 }
 
 /// Writes `950/s, before 20/s`. The earlier value is left out if it is about the same.

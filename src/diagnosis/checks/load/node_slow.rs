@@ -2,7 +2,8 @@
 //! PING on an open connection to the first byte of the reply exceeds the limit. The same thread serves the cluster bus, so peers
 //! soon flag a node as PFAIL that is slower than half of `cluster-node-timeout`.
 //!
-//! A primary is also slow if it stalls again and again: see `repeated_stalls`.
+//! A node with clients is also slow if it stalls again and again: see `repeated_stalls`. Long stalls of a primary are left to
+//! `slots_flapping`, so that one series sends one page.
 //!
 //! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be.
 //!
@@ -18,8 +19,10 @@ use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::failover::replicas_for_handover;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
+use crate::checks::slots::pages_for_stalls;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::formats::format_busy;
+use crate::model::node_snapshot::pings::Scope;
 use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -57,6 +60,11 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
         .view
         .measure_response(node.snapshot)
         .is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
+        && node
+            .snapshot
+            .pings
+            .find_wait(node.snapshot.queried_at)
+            .is_none_or(|wait| wait.scope != Scope::OneConnection)
 }
 
 /// Those of an overloaded shard are at first left to the check that pages for it, which has a longer hold. Later they count here,
@@ -74,6 +82,9 @@ fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplie
 fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckState {
     if let Some(finding) = find_slow_disk(context, node) {
         return finding.into();
+    }
+    if pages_for_stalls(context, node.member) {
+        return Clear;
     }
     let Some(response) = node.snapshot.response_time else {
         return Unknown(format!("the response time of {node} is not known"));
@@ -94,6 +105,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
             let finding = Finding::new(Subject::node(node.member), stalls.describe(node))
                 .with_evidence("stalls", Count(stalls.count as u64))
                 .with_evidence("blocked", Seconds(stalls.seconds));
+            let finding = Finding { first_event_at: Some(stalls.first_at), ..finding };
             with_stall_cause(context, finding, node.member, stalls.main[0])
         }
         None => explain_replies(context, node, took, slow > 1 && 2 * slow > replying),

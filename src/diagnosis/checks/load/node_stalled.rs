@@ -58,6 +58,7 @@ pub(super) fn with_stall_cause(
     stall: &Stall,
 ) -> Finding {
     let situation = match &stall.cause {
+        _ if stall.lacked_cpu => "work_lacked_cpu",
         StallCause::Command(name) if **name == *CLIENT_PAUSE => "clients_were_paused",
         StallCause::Command(_) => "command_blocked",
         StallCause::Fork => "fork_blocked",

@@ -1,11 +1,12 @@
-//! Whether a primary stalls again and again, and why.
+//! Whether a node that serves clients stalls again and again, and why.
 
 use super::load_causes::find_load;
 use crate::checks::prelude::*;
-use crate::model::check_limits::Limits;
-use crate::model::event_log::stall::{Stall, StallCause};
+use crate::model::event_log::stall::{LACK_OF_CPU, Stall, StallCause};
 use crate::model::formats::format_short_time;
-use crate::trackers::load::{STALL_WINDOW, find_shortest_stall};
+use crate::model::time::MonotonicTime;
+use crate::trackers::load::{STALL_WINDOW, find_tolerated_wait};
+use crate::trackers::requests::serves_clients;
 use crate::trackers::statistics::lower_median;
 
 /// Number of stalls within [`STALL_WINDOW`] that are no hiccups.
@@ -17,6 +18,7 @@ const MIN_QUIET: f64 = 40.0;
 pub(super) struct RepeatedStalls<'a> {
     pub(super) count: usize,
     pub(super) seconds: f64,
+    pub(super) first_at: MonotonicTime,
     /// Those with the cause that has taken most time.
     pub(super) main: Vec<&'a Stall>,
 }
@@ -24,7 +26,7 @@ pub(super) struct RepeatedStalls<'a> {
 /// A saturated node lets its clients wait all the time, which other findings describe better.
 pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) -> Option<RepeatedStalls<'a>> {
     let load = find_load(context, node).filter(|load| load.stalls.len() >= MIN_STALLS)?;
-    if !node.member.owns_slots() || load.is_saturated {
+    if !serves_clients(node.member, context.history.requests.get(node.index)?) || load.is_saturated {
         return None;
     }
     let tolerated = find_tolerated_wait(context.limits);
@@ -37,24 +39,15 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
         return None;
     }
-    let by_cause = group_by(stalls, |stall| &stall.cause).into_values();
+    let first_at = stalls.first()?.before;
+    let by_cause = group_by(stalls, |stall| (&stall.cause, stall.lacked_cpu)).into_values();
     let main = by_cause.max_by(|one, other| sum_seconds(one).total_cmp(&sum_seconds(other)))?;
-    Some(RepeatedStalls { count, seconds, main })
+    Some(RepeatedStalls { count, seconds, first_at, main })
 }
 
 /// The second longest pause between stalls. The longest may lie between a hiccup and a single burst.
 fn find_long_pause(pauses: impl Iterator<Item = f64>) -> f64 {
     pauses.sorted_by(f64::total_cmp).nth_back(1).unwrap_or(0.0)
-}
-
-/// A user who has raised a limit for replies wants no alert for shorter waits.
-fn find_tolerated_wait(limits: &Limits) -> f64 {
-    let is_raised = limits.node_response_seconds > Limits::default().node_response_seconds;
-    limits.slow_reply_seconds.max(if is_raised {
-        limits.node_response_seconds
-    } else {
-        find_shortest_stall(limits)
-    })
 }
 
 fn sum_seconds(stalls: &[&Stall]) -> f64 {
@@ -68,8 +61,14 @@ impl RepeatedStalls<'_> {
         let which =
             if self.main.len() == count { "them".to_owned() } else { format!("{} of them", self.main.len()) };
         let cause = match &self.main[0].cause {
+            _ if node.snapshot.command_counts.is_none() => {
+                "It does not report the time of its commands".to_owned()
+            }
             StallCause::Unknown => {
                 format!("No command, fork, expiry or eviction explains {which}, so check its host")
+            }
+            cause if self.main[0].lacked_cpu => {
+                format!("{} ran during {which}, {LACK_OF_CPU}", cause.describe())
             }
             cause => format!("{} caused {which}", cause.describe()),
         };

@@ -150,14 +150,6 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
     }
     let (cause, time) = (find_load_cause(context, node)?, time?);
     Some(match cause.activity {
-        Activity::Waiting if is_swapped_out(context, node) => {
-            let resident = format_bytes(node.amount("used_memory_rss"));
-            let used = format_bytes(node.amount("used_memory"));
-            (
-                LagCause::Busy(cause.situation),
-                format!("it waits for swap, with only {resident} of {used} resident"),
-            )
-        }
         Activity::Waiting => (LagCause::Busy(cause.situation), cause.text),
         Activity::Commands | Activity::Network if is_applying_writes(time, cause.activity) => {
             (LagCause::ApplyingWrites, format!("it is busy applying the writes, and {}", cause.text))
@@ -171,11 +163,6 @@ fn is_applying_writes(time: &TimeUse, activity: Activity) -> bool {
     let is_from_primary = time.commands.first().is_some_and(|command| command.name.is_replicated());
     is_from_primary
         && (activity == Activity::Commands || time.traffic.bytes_received > time.traffic.bytes_sent)
-}
-
-fn is_swapped_out(context: &Context<'_>, node: Node<'_>) -> bool {
-    let ratio = node.number("mem_fragmentation_ratio").filter(|_| !node.snapshot.lacks_resident_memory());
-    ratio.is_some_and(|ratio| ratio < context.limits.swapping_ratio)
 }
 
 /// Whether a replica is idle and replies quickly. Before Redis 7.2, a thread that waits for its disk looks idle, and only the
@@ -248,10 +235,7 @@ fn list_remaining_causes(context: &Context<'_>, replica: &LaggingReplica<'_>, no
     if !find_load(context, node).is_some_and(|load| has_time_to_spare(replica, node, load))
         || causes.len() == 1
     {
-        causes.push(match node.unsigned("aof_enabled") {
-            Some(1) => "the replica is held up by the disk of its AOF, a processor, swap or clients",
-            _ => "the replica is held up by a processor, swap or clients",
-        });
+        causes.push("the replica is held up by a disk, a processor, swap or clients");
     }
     format!("either {}", causes.join(", or "))
 }

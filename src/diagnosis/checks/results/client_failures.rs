@@ -12,6 +12,7 @@ use crate::checks::impact::{confirmed_uncovered_slots, find_rate_before_fault};
 use crate::checks::prelude::*;
 use crate::model::client_failures::{ClientFailures, Limited, Shards};
 use crate::model::gap_reason::GapReason;
+use crate::model::slots::SLOT_COUNT;
 use crate::trackers::requests::RateBeforeFault;
 
 /// Usual requests between two polls below which chance explains that many of them are missing.
@@ -36,6 +37,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
         add_replica(context, &mut all, replica, replica.member.primary.is_some_and(|id| down.contains(&id)));
     }
     add_past_gaps(context, &mut all, &owners);
+    add_stalls(context, &mut all, &owners);
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
     let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
     all.is_total = down.len() == owners.len() && (is_formed || !owners.is_empty());
@@ -48,6 +50,22 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     all.is_confirmed |= all.is_ongoing() || (!down.is_empty() && all.is_harmful());
     let shows_nothing = owners.is_empty() || context.is_first_poll();
     (all.is_confirmed || !shows_nothing).then_some(all)
+}
+
+/// What has failed if no node was running before this poll; `None` if the previous poll has reached one.
+pub fn assume_total_outage(context: &Context<'_>) -> Option<ClientFailures> {
+    if context.previous.view.as_ref().is_some_and(|previous| previous.count_reachable() > 0) {
+        return None;
+    }
+    let mut all = ClientFailures { is_total: true, is_confirmed: true, ..ClientFailures::default() };
+    all.down.add_slots(GapReason::NoOwner, SLOT_COUNT.into());
+    for (member, requests) in context.view.members.iter().zip(&context.history.requests) {
+        let before = find_rate_before_fault(context, requests);
+        all.is_uncounted |= before.is_none() && member.owns_slots();
+        let lost = assume(&mut all, before, 0.0);
+        all.down.add_rate(lost);
+    }
+    Some(ClientFailures { wanted: all.assumed, ..all })
 }
 
 /// Counts each slot without service once. A slot with two owners is served if one of them runs.
@@ -155,7 +173,7 @@ fn add_replying_owner(
         if *service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
             let missing = assume(all, Some(before), successful);
             all.failed.add_missing(missing, seconds);
-            all.is_confirmed |= is_proven || (requests.is_impaired && signs.is_slow);
+            all.is_confirmed |= is_proven || (requests.is_impaired && signs.has_stalled);
             return;
         }
         if may_wait {
@@ -171,7 +189,7 @@ fn refuses_new_clients(context: &Context<'_>, owner: &Member) -> bool {
     find_refusal(context, owner).is_some() || find_wrong_address(context, owner).is_some()
 }
 
-/// Adds what has ended since the previous poll: a failover, a stall that the server confirms, or a restart that no poll has shown.
+/// Adds what has ended since the previous poll: a failover, a pause, or a restart that no poll has shown.
 fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
     let (history, now) = (context.history, context.view.polled_at);
     let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
@@ -188,7 +206,7 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
     let mut ended = Shards::default();
     for gap in history.service.gaps.iter().rev().filter(|gap| gap.is_confirmed) {
         ended.add_if(gap.began_at.plus(gap.duration()) > previous, &gap.slots);
-        if gap.began_at <= previous {
+        if gap.began_at <= previous || gap.reason == GapReason::SlowOwner {
             continue;
         }
         for owner in owners
@@ -202,4 +220,26 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
         }
     }
     all.blocked.extend(ended);
+}
+
+/// Adds the measured time of the new stalls. Missed polls stand for a part of that time, or for too much.
+fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
+    let are_missing_counted = all.failed.missing > 0.0;
+    for stalled in &context.history.service.stalled {
+        let (slots, seconds) = (stalled.slots.len(), stalled.seconds - stalled.polled_seconds);
+        all.brief.seconds = if all.brief.slots == 0 { seconds } else { all.brief.seconds.max(seconds) };
+        all.brief.slots += slots;
+        all.brief.unserved[GapReason::SlowOwner as usize] += f64::from(slots) * seconds;
+        all.blocked.add_if(stalled.silent_since.is_some(), &stalled.slots);
+        all.is_confirmed |= stalled.silent_since.is_some() || !stalled.long.is_empty();
+        let Some(owner) = owners.iter().find(|owner| owner.member.slots == stalled.slots) else { continue };
+        let before = find_rate_before_fault(context, owner.requests).filter(|_| seconds > 0.0);
+        if stalled.long.is_empty() {
+            // Only the timeout of a client decides whether a short stall makes its request fail.
+            all.failed.margin += before.map_or(0.0, |before| before.high * seconds);
+        } else if !are_missing_counted {
+            let lost = assume(all, before, 0.0);
+            all.failed.add_missing(lost, seconds);
+        }
+    }
 }

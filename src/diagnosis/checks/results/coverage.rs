@@ -1,7 +1,6 @@
 //! The slots that are known to be uncovered. The coverage of a view also has those whose owners only the exporter may miss.
 
 use super::node_service::{Service, list_nodes};
-use crate::checks::connections::connections_refused;
 use crate::checks::impact::confirmed_uncovered_slots;
 use crate::checks::prelude::*;
 
@@ -14,12 +13,8 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
             return None;
         }
         let (mut owners, _) = list_nodes(context);
-        // A silent owner counts as running if it only takes no new connection. Without a page for that, its slots are reported.
-        let has_own_page = context.pages_for(&connections_refused::CHECK);
-        owners.retain(|it| {
-            it.service == Service::Silent
-                || (it.signs.is_silent && it.service == Service::Running && has_own_page)
-        });
+        // A silent owner that only takes no new connection still serves the open ones.
+        owners.retain(|it| it.signs.is_silent && it.service != Service::Down);
         let unproven = SlotSet::union_of(owners.iter().map(|owner| &owner.member.slots));
         let [_unassigned, with_owner @ ..] = &mut uncovered;
         with_owner.iter_mut().for_each(|(_, slots)| *slots = slots.difference(&unproven));

@@ -1,5 +1,5 @@
 //! The same slots have been without service three times in ten minutes: see `trackers::slots`. Only gaps count for
-//! which `slots_uncovered` did not page. A late reply counts only if the server or its peers show that it was blocked: the delay
+//! which `slots_uncovered` did not page. A missing reply counts only if the server or its peers show that it was blocked: the delay
 //! may have been on the exporter's own path.
 //!
 //! Restarts are the cause if they are behind at least half of the gaps. A poll sees another reason in each phase of a restart.
@@ -21,22 +21,33 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(0),
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
-    evaluate: |context| find_repeated_gaps(context, 3, minutes(10), |gap| gap.is_confirmed),
+    evaluate: |context| find_repeated_gaps(context, MIN_GAPS, WINDOW),
     explains: &["slots_interrupted"],
     symptom: Symptom::Slowness,
     metrics: &["slots_unserved_seconds_total"],
 };
 
-/// One finding for each shard with slots that had `limit` gaps within the window, of those that `counts`.
-pub(super) fn find_repeated_gaps(
-    context: &Context<'_>,
-    limit: usize,
-    window: Duration,
-    counts: fn(&Gap) -> bool,
-) -> CheckState {
-    let mut gaps = context.history.service.gaps.iter().collect_vec();
-    gaps.retain(|gap| context.view.polled_at.duration_since(gap.began_at) <= window);
-    gaps.retain(|gap| counts(gap) && !has_paged(context, gap));
+const MIN_GAPS: usize = 3;
+const WINDOW: Duration = minutes(10);
+
+/// Whether this check pages for the slots of a node because the node is blocked again and again.
+pub(in crate::checks) fn pages_for_stalls(context: &Context<'_>, node: &Member) -> bool {
+    let own = list_gaps(context, WINDOW)
+        .filter(|gap| gap.reason == GapReason::SlowOwner && !gap.slots.is_disjoint(&node.slots));
+    own.count() >= MIN_GAPS && context.pages_for(&CHECK)
+}
+
+fn list_gaps<'a>(context: &Context<'a>, window: Duration) -> impl Iterator<Item = &'a Gap> {
+    context.history.service.gaps.iter().filter(move |gap| {
+        gap.is_confirmed
+            && context.view.polled_at.duration_since(gap.began_at) <= window
+            && !has_paged(context, gap)
+    })
+}
+
+/// One finding for each shard with slots that had `limit` gaps within the window.
+pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Duration) -> CheckState {
+    let gaps = list_gaps(context, window).collect_vec();
     if gaps.len() < limit {
         return Clear.or_unknown(context.is_first_poll().then_some("the first poll shows no change"));
     }
@@ -109,7 +120,6 @@ fn add_reason(
     let last = gaps.iter().max_by_key(|gap| count_alike(gap))?;
     let (situation, cause) = match last.reason {
         GapReason::NoOwner => ("owner_ends", "was down"),
-        GapReason::SlowOwner if !last.is_confirmed => ("owner_is_blocked", "replied late to the exporter"),
         GapReason::SlowOwner => ("owner_is_blocked", "was blocked"),
         GapReason::ClusterDown => (situation::OWNER_IS_CUT_OFF, "reported cluster_state:fail"),
         GapReason::WritesPaused => (situation::WRITES_ARE_PAUSED, "had paused writes"),

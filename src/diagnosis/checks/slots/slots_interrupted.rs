@@ -1,5 +1,4 @@
-//! The same slots have been without service five times in an hour: as `slots_flapping`, but more rarely. Late
-//! replies count without evidence from the server, too, unless its clock shows that it ran the commands at once.
+//! The same slots have been without service five times in an hour: as `slots_flapping`, but more rarely.
 //!
 //! Or three handovers in ten minutes have paused the writes, and changed no role.
 
@@ -21,7 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let gaps = find_repeated_gaps(context, 5, MAX_GAP_AGE, |_| true);
+    let gaps = find_repeated_gaps(context, 5, MAX_GAP_AGE);
     let handovers =
         context.view.owners().filter_map(|owner| find_repeated_handovers(context, owner)).collect_vec();
     if handovers.is_empty() {

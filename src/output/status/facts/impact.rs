@@ -7,6 +7,11 @@ use crate::poll_result::PollResult;
 /// The effects on clients that are present now; `None` if it is not known whether there are any.
 pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
     let mut all = result.impact.as_ref()?.iter();
+    // A primary refuses commands for some seconds after its start, which is no finding. Only the metrics show that.
+    let has_finding = result.check_results.iter().any(|it| !it.state.findings().is_empty());
+    if !has_finding && all.clone().any(|it| it.slots_ratio > 0.0) {
+        return None;
+    }
     let present = all.clone().filter(|it| it.is_present());
     (present.clone().next().is_some() || !all.any(Impact::is_unknown)).then_some(present)
 }

@@ -13,6 +13,9 @@ use crate::model::time::MonotonicTime;
 /// How long a gap is kept.
 pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);
 
+/// Seconds of service that separate two gaps.
+const MIN_SERVICE: f64 = 0.5;
+
 /// Number of gaps that are kept.
 const MAX_GAPS: usize = 500;
 
@@ -25,14 +28,14 @@ pub struct Gap {
     pub owner: Option<Arc<str>>,
     /// The reason at its beginning.
     pub reason: GapReason,
-    /// Time of the first poll that showed it.
+    /// Time of the first poll that showed it, or the start of a stall.
     pub began_at: MonotonicTime,
-    /// Time until the first poll in which they were served again, without pauses of the exporter.
+    /// Time until the first poll in which they were served again, without pauses of the exporter. A stall has its measured time.
     pub seconds: f64,
     /// The longest time for which polls in a row showed the slots as uncovered.
     #[doc(hidden)]
     pub uncovered: Duration,
-    /// Whether more than a late reply to the exporter shows it.
+    /// Whether more than a missing reply to the exporter shows it.
     #[doc(hidden)]
     pub is_confirmed: bool,
     /// The seconds for which no poll has found the owner out of service, because it had recovered by the time of its reply. They
@@ -55,6 +58,19 @@ impl Gap {
     }
 }
 
+/// An owner of slots with the stalls that a poll has found.
+#[derive(Clone, Debug)]
+pub struct StalledOwner {
+    pub(super) owner: Arc<str>,
+    pub slots: SlotSet,
+    pub seconds: f64,
+    /// The first poll that it has missed because of them, and the time for which such polls count.
+    pub silent_since: Option<MonotonicTime>,
+    pub polled_seconds: f64,
+    /// The start and the seconds of those that are gaps.
+    pub long: Vec<(MonotonicTime, f64)>,
+}
+
 /// How well the slots have been served.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceRecord {
@@ -71,9 +87,39 @@ pub struct ServiceRecord {
     #[doc(hidden)]
     #[serde(skip)]
     pub brief_gaps: Vec<Gap>,
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub stalled: Vec<StalledOwner>,
 }
 
 impl ServiceRecord {
+    /// Adds the long stalls of an owner. They replace the gap of the polls that it has missed.
+    pub(super) fn add_stalls(&mut self, stalled: &StalledOwner) {
+        let is_own = |gap: &Gap| gap.owner.as_ref() == Some(&stalled.owner);
+        let mut uncovered = Duration::ZERO;
+        if let Some(since) = stalled.silent_since {
+            let polled =
+                Arc::make_mut(&mut self.gaps).extract_if(.., |gap| is_own(gap) && gap.began_at >= since);
+            uncovered = polled.map(|gap| gap.uncovered).max().unwrap_or_default();
+        }
+        for &(began_at, seconds) in &stalled.long {
+            let last = Arc::make_mut(&mut self.gaps).iter_mut().rfind(|gap| is_own(gap) && gap.is_confirmed);
+            match last.filter(|last| began_at.seconds_since(last.began_at) < last.seconds + MIN_SERVICE) {
+                Some(last) => last.seconds += seconds,
+                None => self.add_gap(Gap {
+                    slots: stalled.slots.clone(),
+                    owner: Some(stalled.owner.clone()),
+                    reason: GapReason::SlowOwner,
+                    began_at,
+                    seconds,
+                    uncovered,
+                    is_confirmed: true,
+                    brief_seconds: 0.0,
+                }),
+            }
+        }
+    }
+
     /// Adds a gap that has ended.
     pub(super) fn add_gap(&mut self, gap: Gap) {
         let gaps = Arc::make_mut(&mut self.gaps);

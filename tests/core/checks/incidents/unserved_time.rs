@@ -76,3 +76,57 @@ fn slots_of_a_former_primary_that_refuses_commands_are_served_by_its_successor()
     assert_eq!(read_metric(&checked.0, "slots_contested", None), Some(4096.0));
     assert_eq!(read_seconds(&checked), [0.0, 40.0]);
 }
+
+#[test]
+fn outage_of_all_hosts_counts_when_their_uptime_proves_it() {
+    for (fault, absence) in
+        [(Cluster::black_hole as Fault, None), (Cluster::black_hole, Some(10)), (Cluster::kill, Some(10))]
+    {
+        let (healthy, mut timeline) = start();
+        let down = on_all(healthy.clone(), fault);
+        timeline.poll(&down, 12);
+        absence.into_iter().for_each(|seconds| timeline.restart(seconds));
+        timeline.poll(&down, 12);
+        let checked = timeline.poll(&on_all(healthy, |it, name| restarted(it, name, 16_727)), 2);
+        let seconds = 120.0 + absence.unwrap_or(0) as f64;
+        assert!(
+            (read_seconds(&checked)[0] - seconds).abs() <= 5.0,
+            "{:?} {absence:?}",
+            read_seconds(&checked)
+        );
+        let recorded: f64 = checked.0.incidents.iter().map(|it| it.harm.unserved_seconds).sum();
+        assert!((recorded - seconds).abs() <= 5.0, "{recorded} {absence:?}");
+    }
+}
+
+#[test]
+fn restarts_prove_no_outage_after_a_lockout_or_long_before_the_first_reply() {
+    for (fault, uptime) in [(Cluster::lock_out as Fault, "2"), (Cluster::black_hole, "100")] {
+        let (healthy, mut timeline) = start();
+        timeline.poll(&on_all(healthy.clone(), fault), 30);
+        let back =
+            on_all(healthy, |it, name| restarted(it, name, 16_727).info(name, "uptime_in_seconds", uptime));
+        assert_eq!(read_seconds(&timeline.poll(&back, 2))[0], 0.0);
+    }
+}
+
+#[test]
+fn exporter_that_starts_in_an_outage_counts_it_unless_the_cluster_is_new() {
+    for (meets, seconds) in [("0", 45.0), ("1", 0.0)] {
+        let (healthy, mut timeline) = (Cluster::healthy(4, 1), Timeline::new());
+        timeline.poll(&on_all(healthy.clone(), Cluster::kill), 10);
+        let back = on_all(healthy, |it, name| {
+            let it = it.cluster_info(name, "cluster_stats_messages_meet_sent", meets);
+            restarted(it.cluster_info(name, "cluster_stats_messages_meet_received", meets), name, 16_727)
+        });
+        assert_eq!(read_seconds(&timeline.poll(&back, 2))[0], seconds);
+    }
+}
+
+#[test]
+fn crash_has_its_impact_before_the_peers_flag_it() {
+    let (healthy, mut timeline) = start();
+    let checked = timeline.poll(&healthy.kill("m1"), 1);
+    let gauges = ["impact_slots_ratio", "slots_covered"].map(|name| read_metric(&checked.0, name, None));
+    assert_eq!((read_seconds(&checked)[0], gauges), (1.25, [Some(0.25), Some(16384.0)]));
+}

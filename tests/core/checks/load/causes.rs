@@ -93,7 +93,10 @@ fn thread_without_a_processor_is_not_blamed_on_its_commands() {
     let checked = change(&[Calls("get", 5000.0, 0.6), Cpu(0.2), Waits(0.78), Queued(90)]);
     let (situation, summary) = describe(&checked, "shard_overloaded");
     assert_eq!(situation, "thread_waits");
-    assert!(summary.contains("waits for a processor or swap and runs only 20 % of the time"), "{summary}");
+    assert!(
+        summary.contains("runs only 20 % of the time, and waits for a disk, a processor or swap"),
+        "{summary}"
+    );
 }
 
 #[test]

@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
-use rce_cluster::model::node_snapshot::pings::Delivery::{ToHost, ToHostOrProxy, Unknown};
+use rce_cluster::model::node_snapshot::pings::Scope::{
+    EachConnection, Node, NodeOrPath, OneConnection, Unknown,
+};
 
-use super::workload::Work::{self, Calls, Counter, Cpu, Ping, Waits};
+use super::workload::Work::{self, Calls, Counter, Cpu, Ping, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
 
-const FREEZE: [Work; 1] = [Ping(700, ToHost)];
+const FREEZE: [Work; 1] = [Ping(700, Node)];
 
 /// Adds this work to every second poll, so many times.
 fn repeat(workload: &mut Workload, usual: &[Work], work: &[Work], times: usize) -> CheckedPoll {
@@ -48,14 +50,14 @@ fn work_of_the_server_is_blamed_before_the_host() {
         (&[Calls("hset", 9e3, 0.09), Calls("sadd", 9e3, 0.07)], "command_blocked", "HSET"),
         (&[Calls("bgsave", 0.2, 0.16), Counter("total_forks", 0.2)], "fork_blocked", "A fork for a snapshot"),
         (&expiry, "expiry_blocked", "Removing expired keys"),
-        (&[Counter("evicted_keys", 0.2), Cpu(0.16)], "eviction_blocked", "Evicting keys"),
+        (&[Counter("evicted_keys", 0.2)], "eviction_blocked", "Evicting keys"),
         (&[Calls("client|pause", 0.2, 0.0)], "clients_were_paused", "CLIENT PAUSE"),
     ];
     for (work, situation, cause) in cases {
         let mut workload = Workload::new();
         workload.cluster = workload.cluster.clone().info("m1", "latest_fork_usec", "800000");
         workload.poll(&with(&USUAL, &[Counter("total_forks", 0.0)]), 1);
-        let checked = repeat(&mut workload, &USUAL, &with(work, &FREEZE), 5);
+        let checked = repeat(&mut workload, &USUAL, &with(work, &[FREEZE[0], Cpu(0.16)]), 5);
         let (found, summary) = describe(&checked, "node_slow");
         assert!(
             summary.starts_with("5 stalls") && summary.contains(&format!("{cause} caused them.")),
@@ -85,13 +87,17 @@ fn steady_work_is_not_blamed_for_a_freeze_or_a_slow_disk() {
 #[test]
 fn wait_that_may_be_on_the_path_needs_the_counters() {
     let usual = with(&USUAL, &[Counter("eventloop_cycles", 100.0)]);
-    for (delivery, cycles, stalls) in
-        [(Unknown, -16.0, 0.0), (ToHostOrProxy, 0.0, 0.0), (ToHostOrProxy, -16.0, 2.0)]
-    {
+    for (scope, cycles, stalls) in [
+        (Unknown, -16.0, 0.0),
+        (OneConnection, -16.0, 0.0),
+        (EachConnection, -16.0, 0.0),
+        (NodeOrPath, 0.0, 0.0),
+        (NodeOrPath, -16.0, 2.0),
+    ] {
         let mut workload = Workload::unobserved();
         workload.poll(&usual, 5);
-        let work = [Ping(700, delivery), Counter("eventloop_cycles", cycles)];
-        assert_eq!(count(repeat(&mut workload, &usual, &work, 2))[0], stalls, "{delivery:?}");
+        let work = [Ping(700, scope), Counter("eventloop_cycles", cycles)];
+        assert_eq!(count(repeat(&mut workload, &usual, &work, 2))[0], stalls, "{scope:?}");
     }
 }
 
@@ -107,7 +113,7 @@ fn batch_job_makes_no_stall_and_no_hiccup_long() {
     let (mut workload, job) = (Workload::new(), [Calls("set", 9e4, 0.6), Cpu(0.6)]);
     assert_eq!(count(repeat(&mut workload, &USUAL, &job, 1)), [0.0; 2]);
     workload.poll(&USUAL, 4);
-    assert_eq!(firing(&repeat(&mut workload, &USUAL, &with(&job, &[Ping(300, ToHost)]), 1)), [""; 0]);
+    assert_eq!(firing(&repeat(&mut workload, &USUAL, &with(&job, &[Ping(300, Node)]), 1)), [""; 0]);
 }
 
 #[test]
@@ -125,7 +131,7 @@ fn raised_limits_tolerate_stalls_that_are_still_counted() {
 fn eviction_stays_the_cause_after_a_restart_of_the_exporter() {
     let mut workload = Workload::new();
     let checked =
-        repeat(&mut workload, &USUAL, &[Counter("evicted_keys", 0.2), Cpu(0.4), Ping(1900, ToHost)], 2);
+        repeat(&mut workload, &USUAL, &[Counter("evicted_keys", 0.2), Cpu(0.4), Ping(1900, Node)], 2);
     assert!(describe(&checked, "node_stalled").1.contains("The node had 2 stalls in the last 15 min."));
     let stored = serde_json::json!(checked.0.history.stalls[0]);
     assert_eq!(stored["cause"], "unknown", "0.7.0 refuses a state file with a cause that it lacks");
@@ -134,8 +140,8 @@ fn eviction_stays_the_cause_after_a_restart_of_the_exporter() {
 }
 
 #[test]
-fn freeze_of_all_nodes_shows_by_acknowledgements_or_by_their_timers() {
-    for (cycles, during) in [(100.0, &[Ping(2000, ToHostOrProxy)][..]), (12.0, &[])] {
+fn freeze_of_all_nodes_shows_by_further_pings_or_by_their_timers() {
+    for (cycles, during) in [(100.0, &[Ping(2000, NodeOrPath)][..]), (12.0, &[])] {
         let (mut workload, usual) =
             (Workload::unobserved(), with(&USUAL, &[Counter("eventloop_cycles", cycles)]));
         let healthy = workload.cluster.clone().info("m1", "configured_hz", "10");
@@ -147,5 +153,76 @@ fn freeze_of_all_nodes_shows_by_acknowledgements_or_by_their_timers() {
         let checked = workload.poll(&usual, 1);
         assert_eq!(describe(&checked, "node_stalled").0, "host_blocked");
         assert_eq!(count(checked)[0], 1.0);
+    }
+}
+
+/// The seconds for which the slots of the first primary were not served.
+fn count_unserved(checked: &CheckedPoll) -> f64 {
+    (checked.0.history.service.unserved.iter().sum::<f64>() / 5461.0 * 10.0).round() / 10.0
+}
+
+fn list_pages(checked: &CheckedPoll) -> Vec<&'static str> {
+    ["node_slow", "slots_flapping"].into_iter().filter(|code| checked.is_due(code) == Some(true)).collect()
+}
+
+#[test]
+fn series_has_one_page_and_its_measured_time_whether_or_not_polls_meet_it() {
+    for (millis, page) in [(1500, "node_slow"), (2500, "slots_flapping")] {
+        for queued in [1, 1400] {
+            let checked = repeat(&mut Workload::new(), &USUAL, &[Ping(millis, Node), Queued(queued)], 12);
+            let seconds = 12.0 * millis as f64 / 1e3;
+            assert_eq!((list_pages(&checked), count_unserved(&checked)), (vec![page], seconds), "{queued}");
+            assert!(
+                describe(&checked, page).1.contains(&format!(" {seconds}")),
+                "{:?}",
+                describe(&checked, page)
+            );
+            assert_eq!(checked.0.incidents[0].harm.unserved_seconds.round(), seconds, "{millis} {queued}");
+            assert_eq!(count(checked), [12.0, seconds]);
+        }
+    }
+}
+
+#[test]
+fn missed_poll_does_not_change_the_time_of_a_stall() {
+    let mut workload = Workload::new();
+    let healthy = workload.cluster.clone();
+    workload.cluster = healthy.clone().hang("m1");
+    workload.poll(&USUAL, 1);
+    workload.cluster = healthy;
+    let checked = workload.poll(&with(&USUAL, &[Ping(3000, Node)]), 1);
+    let gaps = Vec::from_iter(checked.0.history.service.gaps.iter().map(|gap| gap.seconds.round()));
+    assert_eq!((gaps, count_unserved(&checked)), (vec![3.0], 3.0));
+}
+
+#[test]
+fn replica_is_slow_only_with_readers_and_leaves_no_slot_unserved() {
+    for (usual, pages) in [(&USUAL[..], vec!["node_slow"]), (&[Calls("set", 50.0, 0.01)], vec![])] {
+        let reads = Counter("keyspace_hits", 50.0 * pages.len() as f64);
+        let mut workload = Workload::unobserved();
+        workload.nodes = vec!["r1"];
+        let checked = repeat(&mut workload, &with(usual, &[reads]), &FREEZE, 14);
+        assert_eq!((list_pages(&checked), count_unserved(&checked)), (pages, 0.0));
+    }
+}
+
+#[test]
+fn command_that_got_little_cpu_time_is_not_called_the_cause() {
+    let stall = |command| {
+        repeat(&mut Workload::new(), &USUAL, &[Calls(command, 0.2, 0.14), Cpu(0.005), Waits(0.135)], 5)
+    };
+    let checked = stall("eval");
+    let (situation, summary) = describe(&checked, "node_slow");
+    assert_eq!(situation, "work_lacked_cpu");
+    assert!(summary.contains("EVAL ran during them, but got little CPU time"), "{summary}");
+    assert_eq!(describe(&stall("save"), "node_slow").0, "command_blocked");
+}
+
+#[test]
+fn rare_short_stalls_are_no_finding_even_if_polls_meet_all_of_them() {
+    let mut workload = Workload::new();
+    for _ in 0..6 {
+        workload.poll(&USUAL, 5);
+        assert_eq!(firing(&workload.poll(&with(&USUAL, &[Ping(300, Node), Queued(280)]), 1)), [""; 0]);
     }
 }

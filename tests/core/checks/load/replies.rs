@@ -1,9 +1,13 @@
 //! Replies that are slow, but take less than a second.
 
-use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Queued};
+use rce_cluster::model::node_snapshot::pings::Scope::OneConnection;
+
+use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Ping, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, change, describe, firing};
 use crate::common::scenario::{CheckedPoll, commands};
+
+const ALL: [&str; 6] = ["m1", "m2", "m3", "r1", "r2", "r3"];
 
 /// Polls so many times. Every third reply has this delay.
 fn delay_some(workload: &mut Workload, work: &[Work], delay: Work, polls: usize) -> CheckedPoll {
@@ -80,14 +84,29 @@ fn small_or_rare_delays_are_healthy() {
 }
 
 #[test]
-fn all_nodes_are_slow_only_if_their_clocks_show_it() {
-    let poll = |delay| {
+fn all_nodes_are_slow_only_if_they_are_busy() {
+    let poll = |work: &[Work]| {
         let mut workload = Workload::new();
-        workload.nodes = vec!["m1", "m2", "m3", "r1", "r2", "r3"];
-        workload.poll(&with(&USUAL, &[delay]), 5)
+        workload.nodes = ALL.to_vec();
+        firing(&workload.poll(&with(&USUAL, work), 8))
     };
-    assert_eq!(firing(&poll(Delayed(300))), [""; 0]);
-    assert_eq!(poll(Queued(300)).findings("node_slow")[0].situation, "most_nodes_are_slow");
+    assert_eq!([poll(&[Delayed(300)]), poll(&[Queued(300)])], [[""; 0]; 2]);
+    assert_eq!(poll(&[Queued(300), Waits(0.6)]), ["node_slow"]);
+}
+
+#[test]
+fn lost_packets_make_a_node_slow_only_if_it_alone_loses_very_many() {
+    for (nodes, every, expected) in
+        [(&ALL[..1], 5, vec![]), (&ALL, 2, vec![]), (&ALL[..1], 2, vec!["node_slow"])]
+    {
+        let (mut workload, mut found) = (Workload::new(), Vec::new());
+        workload.nodes = nodes.to_vec();
+        for _ in 0..40 / every {
+            workload.poll(&USUAL, every - 1);
+            found = firing(&workload.poll(&with(&USUAL, &[Queued(1300), Ping(70, OneConnection)]), 1));
+        }
+        assert_eq!(found, expected, "{nodes:?} {every}");
+    }
 }
 
 #[test]

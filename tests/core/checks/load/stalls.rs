@@ -114,12 +114,12 @@ fn missing_reply_is_a_stall_only_if_the_server_shows_it() {
 #[test]
 fn repeated_stalls_are_one_event_and_are_named_by_other_checks() {
     let mut workload = Workload::new();
-    for _ in 0..3 {
+    for _ in 0..2 {
         let checked = workload.poll(&with(&KEYS, &[Queued(1500)]), 1);
         assert!(describe(&checked, "node_slow").1.ends_with(" KEYS blocked 10.0.0.1:6379 for 4 s."));
         workload.poll(&USUAL, 2);
     }
-    let checked = workload.poll(&USUAL, 1);
+    let checked = workload.poll(&KEYS, 1);
     assert!(describe(&checked, "slots_flapping").1.ends_with(" KEYS blocked 10.0.0.1:6379 for 4 s."));
     assert_eq!(count_events(&checked), 1);
 }

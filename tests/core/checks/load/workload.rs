@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rce_cluster::model::node_snapshot::NodeSnapshot;
-use rce_cluster::model::node_snapshot::pings::{Delivery, Wait};
+use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 
 use super::USUAL;
 use crate::checks::timeline::Timeline;
@@ -26,8 +26,8 @@ pub(in crate::checks) enum Work {
     Queued(u64),
     /// Its reply takes so many milliseconds on the way back.
     Delayed(u64),
-    /// A PING waits for so many milliseconds, until just after the query was sent.
-    Ping(u64, Delivery),
+    /// A PING waits for so many milliseconds longer than usual, until just after the query was sent.
+    Ping(u64, Scope),
 }
 
 /// Three shards whose nodes count their work.
@@ -116,10 +116,11 @@ impl Workload {
 
 fn add_waits(node: &mut NodeSnapshot, work: &[Work]) {
     for part in work {
-        let Work::Ping(millis, delivery) = *part else { continue };
+        let Work::Ping(millis, scope) = *part else { continue };
         let end = node.queried_at.plus(Duration::from_millis(1));
-        let [start, replied_at] = [millis, millis + 230].map(|it| end.minus(Duration::from_millis(it)));
-        node.pings.waits.push(Wait { replied_at, start, end, delivery });
+        let [start, replied_at] = [millis + 1, millis + 230].map(|it| end.minus(Duration::from_millis(it)));
+        node.pings.sent = 1;
+        node.pings.waits.push(Wait { replied_at, start, end, scope });
     }
 }
 

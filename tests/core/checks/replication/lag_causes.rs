@@ -129,14 +129,15 @@ fn busy_replica_is_named_with_its_work() {
 }
 
 #[test]
-fn replica_that_waits_is_named_with_its_disk_or_swap() {
+fn replica_that_waits_has_one_cause_only_if_the_server_shows_it() {
     let waiting = [Cpu(0.05), Waits(0.9)];
-    assert_cause(&fall_behind(&waiting), "thread_waits", "its thread waits for a processor or swap");
+    let causes = "its thread runs only 5 % of the time, and waits for a disk, a processor or swap";
+    assert_cause(&fall_behind(&waiting), "thread_waits", causes);
     let disk = fall_behind(&with(&waiting, &[Counter("aof_delayed_fsync", 0.2)]));
     assert_cause(&disk, "disk_is_slow", "its disk is slow");
     let mut stream = Stream::new();
     stream.report("mem_fragmentation_ratio", "0.30").work = waiting.to_vec();
-    assert_cause(&stream.poll(TOO_SLOW, 12), "thread_waits", "it waits for swap");
+    assert_cause(&stream.poll(TOO_SLOW, 12), "thread_waits", causes);
 }
 
 #[test]

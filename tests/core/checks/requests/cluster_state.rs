@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use crate::checks::incidents::to_status;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::Cluster;
 use redis_cluster_exporter::checks::CHECKS;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::status::api;
 use redis_cluster_exporter::status::check_report::{Verdict, compute_verdict, render_text};
 
 const CODE: &str = "commands_refused";
@@ -24,7 +26,8 @@ fn poll_at(polls: &[(u64, &Cluster)]) -> Vec<CheckedPoll> {
     let mut analyzer = Analyzer::new();
     let mut poll = |(seconds, cluster): &(u64, &Cluster)| {
         let checked = analyzer.poll(&(*cluster).clone().later(Duration::from_secs(*seconds)));
-        let has_impact = checked.0.impact.iter().flatten().any(|impact| impact.slots_ratio > 0.0);
+        let json = api::render_cluster(&to_status(&checked));
+        let has_impact = json.get("impact").unwrap().as_array().is_some_and(|all| !all.is_empty());
         assert!(!has_impact || compute_verdict(&checked.0) != Verdict::Ok, "after {seconds} s");
         checked
     };

@@ -59,7 +59,7 @@ enum Delay {
     WithProbes,
     Sleeps,
     Computes,
-    /// It has no clients, and runs a slow command.
+    /// The same while its slow log grows, which shows neither when it was blocked nor for how long.
     SlowLog,
 }
 
@@ -119,22 +119,18 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
 
 #[test]
 fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
-    for delay in [Delay::Sleeps, Delay::Computes, Delay::SlowLog] {
+    for delay in [Delay::Sleeps, Delay::Computes] {
         let checked = poll_with_delays(delay, 3);
-        // A longer slow log does not show when the node was blocked, or for how long.
-        let stall = (delay != Delay::SlowLog).then_some("node_stalled");
-        assert_eq!(
-            checked.firing(),
-            Vec::from_iter(["slots_flapping"].into_iter().chain(stall)),
-            "{delay:?}"
-        );
+        assert_eq!(checked.firing(), ["slots_flapping", "node_stalled"], "{delay:?}");
         assert!(checked.finding("slots_flapping").summary.ends_with("was blocked."));
-        assert_eq!(checked.0.history.service.unserved, [0.0, 15.0 * 5461.0, 0.0, 0.0], "{delay:?}");
+        let seconds = checked.0.history.service.unserved.map(|time| (time / 5461.0).round());
+        assert_eq!(seconds, [0.0, 6.0, 0.0, 0.0], "{delay:?}");
     }
-    let unproven = poll_with_delays(Delay::OnTheWayThere, 5);
-    assert!(unproven.is_clear("slots_flapping"));
-    assert_eq!(unproven.0.history.service.unserved, [0.0; 4]);
-    assert!(unproven.finding("slots_interrupted").summary.ends_with("replied late to the exporter."));
+    for delay in [Delay::OnTheWayThere, Delay::SlowLog] {
+        let unproven = poll_with_delays(delay, 5);
+        assert!(unproven.is_clear("slots_flapping") && unproven.is_clear("slots_interrupted"));
+        assert_eq!(unproven.0.history.service.unserved, [0.0; 4]);
+    }
     assert!(poll_with_delays(Delay::WithProbes, 5).is_clear("slots_flapping"));
     let disproven = poll_with_delays(Delay::OnTheWayBack, 5);
     // Replies of only one node are late, as with packet loss: that is worth a P2, but no slot was unserved.

@@ -1,0 +1,104 @@
+//! Proves afterwards that all hosts were down. While no node replies, only the exporter may be cut off. But if the nodes reply again
+//! just after all of them have started, they were not running.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::PollFacts;
+use super::harm::Period;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::errors::QueryError;
+use crate::model::time::MonotonicTime;
+use crate::trackers::SHORT_ABSENCE;
+
+/// The longest time for which new processes may have been silent. After a longer one, something else kept the exporter from them.
+const MAX_START_TIME: Duration = Duration::from_secs(60);
+
+/// Polls in a row in which no node could be reached.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Unreached {
+    /// The time that they stand for.
+    period: Period,
+    first_poll: MonotonicTime,
+    last_blind_poll: Option<MonotonicTime>,
+    had_slots: bool,
+}
+
+/// A time in which no node ran.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TotalOutage {
+    pub(super) period: Period,
+    /// Whether some of its polls showed nothing about the service.
+    pub(super) was_blind: bool,
+}
+
+/// It is stored, so that a restart of the exporter loses no time of an outage.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct OutageProof(Option<Unreached>);
+
+impl OutageProof {
+    /// Adds a poll, which stands for the `elapsed` time before it. Returns the outage that it proves.
+    pub(super) fn add_poll(&mut self, poll: &PollFacts<'_>, elapsed: Duration) -> Option<TotalOutage> {
+        let (view, now) = (poll.view, poll.view.polled_at);
+        let known =
+            self.0.take().filter(|it| now.duration_since(it.period.until) <= SHORT_ABSENCE.max(elapsed));
+        if view.count_reachable() > 0 {
+            return known?.prove(poll, now.minus(elapsed));
+        }
+        if view.query_errors.iter().all(may_be_down) {
+            let (period, had_slots) =
+                (Period { from: now.minus(elapsed), until: now }, poll.summary.had_slots);
+            let new = Unreached { period, first_poll: now, last_blind_poll: None, had_slots };
+            let unreached = self.0.insert(known.unwrap_or(new));
+            unreached.period.until = now;
+            if poll.failures.is_none() {
+                unreached.last_blind_poll = Some(now);
+            }
+        }
+        None
+    }
+
+    /// Adds the polls that were made before the stored state could be used.
+    pub(super) fn add_later(&mut self, later: &Self) {
+        let Some(mut later) = later.0 else { return };
+        if let Some(own) =
+            self.0.filter(|own| later.first_poll.duration_since(own.period.until) <= SHORT_ABSENCE)
+        {
+            (later.period.from, later.first_poll, later.had_slots) =
+                (own.period.from, own.first_poll, own.had_slots);
+        }
+        self.0 = Some(later);
+    }
+}
+
+impl Unreached {
+    /// The poll that shows the nodes again stands for the time from `counted_from` on.
+    fn prove(self, poll: &PollFacts<'_>, counted_from: MonotonicTime) -> Option<TotalOutage> {
+        let view = poll.view;
+        let uptime = view.members.iter().filter_map(|it| it.snapshot_with_info()?.uptime_seconds()).max()?;
+        let started_at = view.polled_at.minus(Duration::from_secs(uptime));
+        let is_proven = !view.has_kept_running(self.first_poll)
+            && self.last_blind_poll.is_none_or(|at| at.duration_since(started_at) <= MAX_START_TIME)
+            && (self.had_slots || (poll.summary.had_slots && !is_new_cluster(view)));
+        let period = Period { until: self.period.until.max(started_at.min(counted_from)), ..self.period };
+        is_proven.then_some(TotalOutage { period, was_blind: self.last_blind_poll.is_some() })
+    }
+}
+
+/// A server that refuses the exporter's login runs.
+fn may_be_down(error: &QueryError) -> bool {
+    matches!(
+        error,
+        QueryError::Connect(_)
+            | QueryError::Timeout { .. }
+            | QueryError::Resolve { .. }
+            | QueryError::Loading(_)
+    )
+}
+
+/// Nodes that know each other from their `nodes.conf` send no MEET.
+fn is_new_cluster(view: &ClusterView) -> bool {
+    let meets = ["cluster_stats_messages_meet_sent", "cluster_stats_messages_meet_received"];
+    view.members.iter().filter_map(Member::cluster_info).any(|info| info.sum_lines(&meets) > 0)
+}

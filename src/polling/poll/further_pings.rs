@@ -1,0 +1,96 @@
+//! Sends PING on further connections while the reply of a node is late. Only nodes that were late have such connections.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::task::JoinSet;
+
+use crate::model::address::Target;
+use crate::model::time::MonotonicTime;
+use crate::query::{Connector, NodeClient, PingId, SharedConnection};
+use crate::system_clock::now;
+
+/// Limits the further connections of all clusters.
+static CONNECTIONS: Semaphore = Semaphore::const_new(192);
+/// Number of them that idle connections leave free.
+const RESERVE: usize = 96;
+/// The longest stall whose end is measured.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time for which a connection stays open after a short delay.
+const IDLE_TIME: Duration = Duration::from_secs(10);
+/// Time after a long delay in which the connections of a node stay open, and it gets a PING at each tick.
+pub(super) const WATCH_TIME: Duration = Duration::from_secs(300);
+/// Time without further PINGs after one has failed. A server counts each connection and login that it refuses.
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);
+
+struct FurtherConnection {
+    client: NodeClient,
+    node: SharedConnection,
+    used_at: MonotonicTime,
+    _permit: SemaphorePermit<'static>,
+}
+
+/// The further connections to the nodes of one cluster.
+pub(super) struct FurtherPings {
+    connector: Arc<Connector>,
+    tasks: JoinSet<FurtherConnection>,
+    idle: Vec<FurtherConnection>,
+    failed_at: BTreeMap<Target, MonotonicTime>,
+}
+
+impl FurtherPings {
+    pub(super) fn new(connector: Arc<Connector>) -> Self {
+        Self { connector, tasks: JoinSet::new(), idle: Vec::new(), failed_at: BTreeMap::new() }
+    }
+
+    /// Takes back the connections whose PINGs have ended, and closes those that are no longer needed.
+    pub(super) fn collect_connections(&mut self, now: MonotonicTime) {
+        while let Some(Ok(connection)) = self.tasks.try_join_next() {
+            if !connection.client.is_connected() {
+                self.failed_at.insert(connection.client.target().clone(), connection.used_at);
+            } else if CONNECTIONS.available_permits() >= RESERVE {
+                self.idle.push(connection);
+            }
+        }
+        self.failed_at.retain(|_, at| now.duration_since(*at) < PAUSE_AFTER_FAILURE);
+        self.idle.retain(|it| {
+            let is_watched = now.duration_since(it.node.lock().waited_at) < WATCH_TIME;
+            now.duration_since(it.used_at) < if is_watched { WATCH_TIME } else { IDLE_TIME }
+        });
+    }
+
+    /// Sends a PING if the wait for a node needs one. Returns whether other nodes should get one, too.
+    pub(super) fn send_if_due(&mut self, target: &Target, node: &SharedConnection) -> bool {
+        let mut state = node.lock();
+        let may_send = !state.refuses_pings && !self.failed_at.contains_key(target);
+        let Some(wait) = state.wait.as_mut().filter(|wait| may_send && wait.needs_further_ping()) else {
+            return false;
+        };
+        let (client, permit) = match self.idle.iter().rposition(|it| it.client.target() == target) {
+            Some(index) => {
+                let FurtherConnection { client, _permit: permit, .. } = self.idle.remove(index);
+                (client, permit)
+            }
+            None => {
+                let Ok(permit) = CONNECTIONS.try_acquire() else { return false };
+                (NodeClient::new(target.clone(), Arc::clone(&self.connector)), permit)
+            }
+        };
+        let connection = FurtherConnection { client, node: node.clone(), used_at: now(), _permit: permit };
+        self.tasks.spawn(send_ping(wait.start_further_ping(connection.used_at), connection));
+        wait.needs_other_nodes()
+    }
+}
+
+async fn send_ping(id: PingId, mut connection: FurtherConnection) -> FurtherConnection {
+    let trip = connection.client.ping(TIMEOUT).await;
+    let mut node = connection.node.lock();
+    if let Some(wait) = &mut node.wait {
+        wait.end_further_ping(id, trip);
+    }
+    node.read_pong(now());
+    drop(node);
+    connection
+}
