@@ -32,8 +32,8 @@ pub use framework::note::Note;
 pub use framework::paste_use::{Clearing, ClusterStateUse, Reads};
 pub(crate) use framework::prelude;
 pub use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
+pub use framework::row::{AlertRules, ExtraQuery, POLL_JITTER, Symptom};
 pub use framework::row::{Check, CheckSettings, RequiredReplies};
-pub use framework::row::{ExtraQuery, POLL_JITTER, Symptom};
 pub use framework::source::Source;
 pub use memory::compute_fragmentation_limit;
 pub use reachability::compute_gossip_limit;
@@ -156,7 +156,7 @@ mod tests {
     fn checks_are_sorted_by_severity_and_explain_existing_checks() {
         assert!(CHECKS.is_sorted_by_key(|check| check.severity));
         for check in CHECKS {
-            for code in check.explains.iter().chain(check.inhibits) {
+            for code in check.explains.iter().chain(check.alerting.inhibits) {
                 assert!(CHECKS.iter().any(|other| other.code == *code), "{} explains {code}", check.code);
                 assert_ne!(*code, check.code);
             }
@@ -179,7 +179,7 @@ mod tests {
         assert!(!explains("quorum_lost", "", "commands_refused", "s2"));
         assert!(explains("quorum_lost", "", "node_unreachable", "s2"));
         assert!(!explains("quorum_lost", "", "big_keys", ""));
-        assert!(CHECKS.iter().all(|check| !check.is_cluster_wide || !check.explains.is_empty()));
+        assert!(CHECKS.iter().all(|check| !check.causes.is_cluster_wide || !check.explains.is_empty()));
     }
 
     /// The steps name what the query has found, such as a hot slot.
@@ -190,9 +190,9 @@ mod tests {
             CHECKS.into_iter().filter(|check| check.sources != framework::source::REPLICATION_OFFSETS)
         {
             if let Some(other) =
-                check.shares_steps_of.and_then(find_check).filter(|it| it.extra_query.is_some())
+                check.steps.shares_steps_of.and_then(find_check).filter(|it| it.inputs.extra_query.is_some())
             {
-                assert_eq!(check.extra_query, other.extra_query, "{}", check.code);
+                assert_eq!(check.inputs.extra_query, other.inputs.extra_query, "{}", check.code);
             }
         }
     }

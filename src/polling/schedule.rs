@@ -92,7 +92,7 @@ fn is_enabled(id: CommandId, cluster: &Cluster) -> bool {
 
 /// Whether a check that reads the names of users is enabled.
 fn compares_users(cluster: &Cluster) -> bool {
-    let mut readers = CHECKS.iter().filter(|check| check.extra_query == Some(ExtraQuery::UserNames));
+    let mut readers = CHECKS.iter().filter(|check| check.inputs.extra_query == Some(ExtraQuery::UserNames));
     readers.any(|check| check.find_severity(&cluster.checks).is_some())
 }
 

@@ -245,7 +245,7 @@ impl Trackers {
         let outages = Outages::new(view, &flushes, !data_losses.is_empty());
         let facts =
             WorkFacts { previous, migrations: &migrations, loads: &loads, stalls: &self.load.stalls.all };
-        let states = self.node_states.update(view, resolved_names, &outages, &facts, &self.client_writes);
+        let mut states = self.node_states.update(view, resolved_names, &outages, &facts, &self.client_writes);
         let facts = LossFacts {
             changes,
             data_losses: &data_losses,
@@ -269,9 +269,9 @@ impl Trackers {
             forgotten_at: self.forgotten_nodes.forgotten_at.clone(),
             returned_at: self.forgotten_nodes.returned_at.clone(),
             separate_clusters: Arc::clone(&self.separate_clusters.ids),
-            state_failures: states.state_failures,
-            failed_saves: states.failed_saves,
-            persistence: states.persistence,
+            state_failures: std::mem::take(&mut states.state_failures),
+            failed_saves: std::mem::take(&mut states.failed_saves),
+            persistence: std::mem::take(&mut states.persistence),
             followed_directions: states.directions_followed_at.keys().copied().collect(),
             resolved_names: resolved_names.clone(),
             slot_conflicts: self.slot_conflicts.clone(),
@@ -316,24 +316,14 @@ impl Trackers {
             growing_buffers: self.forecasts.growing_buffers.clone(),
             shard_series,
             times: FactTimes {
+                nodes: states,
                 observed_since: self.observed_since,
                 failed_handovers: self.failed_handovers.update(view),
                 slots_served: topology.slots_served_at,
                 owned_slots: topology.owned_slots,
-                persistence: states.persistence_seen_at,
-                followed_directions: states.directions_followed_at,
-                changed_settings: states.changed_settings,
-                replicated: states.replicated,
                 absences,
                 client_writes: self.client_writes.clone(),
                 kept_keys,
-                work_before_silence: states.work_before_silence,
-                lost_writes: states.lost_writes,
-                last_zones: states.last_zones,
-                key_copies: states.key_copies,
-                memory_before_growth: states.memory_before_growth,
-                memory_before_surge: states.memory_before_surge,
-                with_old_address: states.with_old_address,
                 separate_clusters: Arc::clone(&self.separate_clusters.seen_at),
                 enlarged_buffers: self.settings.enlarged_buffers.clone(),
                 healthy_rates: self.healthy_rates.seen_at,

@@ -108,22 +108,33 @@ struct Setting {
 }
 
 /// The states after a poll, by kind.
-#[derive(Default)]
-pub(super) struct NodeStates {
+#[derive(Clone, Debug, Default)]
+pub struct NodeStates {
     pub(super) state_failures: BTreeMap<NodeId, StateFailure>,
     pub(super) failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
     pub(super) persistence: BTreeMap<NodeId, Persistence>,
-    pub(super) persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
-    pub(super) directions_followed_at: BTreeMap<NodeId, MonotonicTime>,
-    pub(super) replicated: BTreeMap<NodeId, Replicated>,
-    pub(super) work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
-    pub(super) lost_writes: BTreeMap<NodeId, LostWrites>,
-    pub(super) last_zones: BTreeMap<NodeId, Arc<str>>,
-    pub(super) memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
-    pub(super) memory_before_growth: BTreeMap<NodeId, Contents>,
-    pub(super) key_copies: BTreeMap<NodeId, KeyCopies>,
-    pub(super) with_old_address: BTreeSet<NodeId>,
-    pub(super) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
+    /// The last poll that showed what a member saves to disk.
+    pub persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
+    /// The first poll in which the directions to a member could be followed.
+    pub directions_followed_at: BTreeMap<NodeId, MonotonicTime>,
+    /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
+    pub replicated: BTreeMap<NodeId, Replicated>,
+    /// What a node was doing at its last reply before its latest silence.
+    pub work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
+    /// The last loss of writes of each former primary.
+    pub lost_writes: BTreeMap<NodeId, LostWrites>,
+    /// The availability zones of the nodes that do not reply.
+    pub last_zones: BTreeMap<NodeId, Arc<str>>,
+    /// The `used_memory` of primaries before it has grown suddenly.
+    pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
+    /// What primaries held before their memory last grew.
+    pub memory_before_growth: BTreeMap<NodeId, Contents>,
+    /// The copies of the nodes that do not reply, of their replicas, and of primaries that continue an earlier history.
+    pub key_copies: BTreeMap<NodeId, KeyCopies>,
+    /// The nodes that call themselves by the address which they had before a restart.
+    pub with_old_address: BTreeSet<NodeId>,
+    /// The last change of the settings that steps change for a while, by node and name.
+    pub changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }
 
 impl NodeStateTracker {

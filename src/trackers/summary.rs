@@ -6,15 +6,14 @@ use std::sync::Arc;
 use super::connections::NewConnections;
 use super::counter_rates::CounterRates;
 use super::data_loss::{
-    Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, LostWrites, MovedLoss, OrphanedKeys,
-    Replicated,
+    Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, MovedLoss, OrphanedKeys,
 };
 use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{Defragmentation, FullestSlot, HitRate};
 use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
-use super::node_states::{ChangedSetting, Contents, KeyCopies, StateFailure, Work};
+use super::node_states::{NodeStates, StateFailure};
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
@@ -177,6 +176,8 @@ impl HistorySummary {
 /// When the facts of a `HistorySummary` were seen that do not contain their time.
 #[derive(Clone, Debug, Default)]
 pub struct FactTimes {
+    /// The last known state of each node.
+    pub nodes: NodeStates,
     /// The first poll of this process in which a node replied.
     pub observed_since: Option<MonotonicTime>,
     /// The requests for a handover in the last ten minutes that have changed no role, by primary.
@@ -185,38 +186,16 @@ pub struct FactTimes {
     pub slots_served: Option<MonotonicTime>,
     /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.
     pub owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
-    /// The last poll that showed what a member saves to disk.
-    pub persistence: BTreeMap<NodeId, MonotonicTime>,
-    /// The first poll in which the directions to a member could be followed.
-    pub followed_directions: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which another cluster shared no node with this one.
     pub separate_clusters: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
     /// The last poll that showed a larger replication backlog or output buffer for replicas than the poll before, by node.
     pub enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which the cluster was healthy.
     pub healthy_rates: Option<MonotonicTime>,
-    /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
-    pub replicated: BTreeMap<NodeId, Replicated>,
     /// What has happened since a node last had the keys of its shard, for the nodes that do not have them now.
     pub absences: BTreeMap<NodeId, Absence>,
     /// The keys that nodes have kept as replicas, in slots that their primaries have lost.
     pub kept_keys: BTreeMap<NodeId, KeptKeys>,
-    /// What a node was doing at its last reply before its latest silence.
-    pub work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
-    /// The last loss of writes of each former primary.
-    pub lost_writes: BTreeMap<NodeId, LostWrites>,
     /// Where the writes of clients end in each replication history.
     pub client_writes: ClientWrites,
-    /// The availability zones of the nodes that do not reply.
-    pub last_zones: BTreeMap<NodeId, Arc<str>>,
-    /// The `used_memory` of primaries before it has grown suddenly.
-    pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
-    /// What primaries held before their memory last grew.
-    pub memory_before_growth: BTreeMap<NodeId, Contents>,
-    /// The copies of the nodes that do not reply, of their replicas, and of primaries that continue an earlier history.
-    pub key_copies: BTreeMap<NodeId, KeyCopies>,
-    /// The nodes that call themselves by the address which they had before a restart.
-    pub with_old_address: BTreeSet<NodeId>,
-    /// The last change of the settings that steps change for a while, by node and name.
-    pub changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }

@@ -63,7 +63,7 @@ impl FindingChanges {
                     {
                         rises
                             .iter()
-                            .filter(|it| is_shown(it, check.symptom))
+                            .filter(|it| is_shown(it, check.causes.symptom))
                             .for_each(|it| observation.add(node, it));
                     }
                     observation.choose_changes(finding);

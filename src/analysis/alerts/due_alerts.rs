@@ -147,7 +147,9 @@ impl AlertTracker {
                     tracked.decide(result, &places, &alerts, &self.reported_nodes, now);
                     tracked.end_past_alerts(result, explained.contains(&&check.code), now);
                     tracked.write_texts(result, &places, poll, &alerts);
-                    for (place, finding) in places.findings.iter().filter(|_| check.reports_failed_nodes) {
+                    for (place, finding) in
+                        places.findings.iter().filter(|_| check.causes.reports_failed_nodes)
+                    {
                         let is_due = tracked.due.contains_key(&(result.severity, place.clone()));
                         // A failover that ends the finding shows in the next poll.
                         self.reported_nodes.add(finding, is_due.then(|| now.plus(step)));
@@ -314,7 +316,7 @@ impl CheckAlerts {
                 is_due: true,
                 text: message.as_ref().map(|message| Arc::clone(&message.whole)),
                 message,
-                is_planned: check.reports_planned_work.then_some(due.is_planned),
+                is_planned: check.alerting.reports_planned_work.then_some(due.is_planned),
                 ..not_due(key)
             });
         }
@@ -335,7 +337,7 @@ impl CheckAlerts {
 fn is_undecided(result: &CheckResult, view: &ClusterView, is_blind: bool) -> bool {
     match result.state {
         CheckState::Unknown(_) => is_blind || !result.check.lacks_settings(view),
-        CheckState::Clear => is_blind && !result.check.needs_all_exporters,
+        CheckState::Clear => is_blind && !result.check.alerting.needs_all_exporters,
         CheckState::Firing(_) | CheckState::NotApplicable(_) => false,
     }
 }
@@ -349,7 +351,7 @@ fn new_ended_alert(check: &Check, (severity, place): &(Severity, AlertPlace)) ->
         is_due: false,
         text: None,
         message: None,
-        is_planned: check.reports_planned_work.then_some(false),
+        is_planned: check.alerting.reports_planned_work.then_some(false),
     }
 }
 
@@ -375,8 +377,9 @@ fn group_by_place<'a>(result: &'a CheckResult, carried: &CarriedFindings, view: 
 /// Whether the check that a finding names as its cause has an alert in the same shard. Alertmanager cannot inhibit by a cause
 /// that only some findings of a check have. A cause does not count if alert rules of older versions lack its alert.
 fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool {
-    let cause =
-        finding.caused_by.filter(|cause| find_check(cause).is_some_and(|cause| cause.inhibits.is_empty()));
+    let cause = finding
+        .caused_by
+        .filter(|cause| find_check(cause).is_some_and(|cause| cause.alerting.inhibits.is_empty()));
     let mut of_cause = alerts.iter().filter(|alert| alert.is_due && Some(alert.check) == cause);
     of_cause.any(|alert| alert.place.shard == place.shard)
 }

@@ -108,7 +108,8 @@ impl Problem {
         let silent = self.list_silent_nodes(view);
         let ended_at = self.ended_at.unwrap_or(view.polled_at);
         let changed_key = limits.find_key(self.check, ended_at);
-        let may_go_on = self.check.expires || has_moved || !silent.is_empty() || changed_key.is_some();
+        let may_go_on =
+            self.check.alerting.expires || has_moved || !silent.is_empty() || changed_key.is_some();
         let start = if may_go_on { NOT_REPORTED } else { ENDED };
         let when = view.format_time(ended_at);
         let mut text = format!("{start}{when}: {}.", self.choose_title(&findings, view));
@@ -142,7 +143,7 @@ impl Problem {
         let nodes = self
             .nodes
             .iter()
-            .filter(|_| self.check.ends_split_brain || !is_served)
+            .filter(|_| self.check.steps.ends_split_brain || !is_served)
             .filter_map(|id| view.member(*id));
         nodes.filter(|node| !node.is_up()).map(|node| &*node.label).collect()
     }
@@ -156,7 +157,7 @@ impl Problem {
         let are_back = nodes.all(|node| node.is_up() && !node.is_failed);
         if is_left || (!are_back && self.check.severity != Severity::P1) {
             self.title.clone()
-        } else if are_back && !self.check.ends_split_brain {
+        } else if are_back && !self.check.steps.ends_split_brain {
             group.title.clone()
         } else {
             format!("{} ({})", self.check.name_problem(), group.name)

@@ -13,7 +13,7 @@ const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
 
 /// How long an alert stays due after its problem.
 pub(super) fn time_after_end(check: &Check) -> Duration {
-    let mut longest = check.min_clear_time.max(MIN_TIME_AFTER_END);
+    let mut longest = check.alerting.min_clear_time.max(MIN_TIME_AFTER_END);
     for explained in check.explains {
         if let Some(explained) = find_check(explained) {
             longest = longest.max(time_after_end(explained) + EXTRA_TIME_OF_CAUSE);

@@ -56,7 +56,7 @@ impl Incident {
             lost = lost.saturating_add(flush.keys);
         }
         self.lost_keys = self.lost_keys.max(lost);
-        let writes = summary.times.lost_writes.values().filter(|loss| loss.seen_at >= since);
+        let writes = summary.times.nodes.lost_writes.values().filter(|loss| loss.seen_at >= since);
         self.lost_writes =
             self.lost_writes.max(writes.map(|loss| loss.commands).fold(0, u64::saturating_add));
         self.had_split_brain |= summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();

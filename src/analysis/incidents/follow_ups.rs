@@ -113,7 +113,7 @@ impl FollowUps {
                 offered.push(FollowUp { at, ..step.clone() });
                 lasting.extend((is_begun || at.plus(min_age) <= now).then_some(step));
             }
-            if urgent.result.check.ends_split_brain && !lasting.is_empty() {
+            if urgent.result.check.steps.ends_split_brain && !lasting.is_empty() {
                 let kinds = [EffectKind::Save, EffectKind::Hold, EffectKind::Reconnect];
                 let first = list.iter().filter(|step| kinds.contains(&step.effect.kind));
                 let losers = Vec::from_iter(

@@ -137,7 +137,7 @@ fn relate_by_cause(
     }
     let is_outage = |check: &Check, severity| check.follows_absences() || severity == Severity::P1;
     let are_outages = is_outage(own, new.result.severity) && is_outage(check, part.severity);
-    let has_missing_node = check.reports_failed_nodes || own.reports_failed_nodes;
+    let has_missing_node = check.causes.reports_failed_nodes || own.causes.reports_failed_nodes;
     let is_linked = own.is(check)
         || own.explains.contains(&check.code)
         || check.explains.contains(&own.code)

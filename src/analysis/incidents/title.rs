@@ -21,7 +21,7 @@ impl Incident {
             let is_due = self.parts.get(result.check.code).is_some_and(|part| part.is_alert_listed);
             let weight = [
                 u64::from(is_due) + u64::from(is_due && result.severity == Severity::P1),
-                u64::from(result.check.ends_split_brain),
+                u64::from(result.check.steps.ends_split_brain),
                 finding.group.as_ref().map_or(0, |group| group.nodes.len() as u64),
                 if is_due { 0 } else { poll.view.polled_at.duration_since(*since).as_secs() },
             ];

@@ -12,9 +12,9 @@ use crate::model::slots::SLOT_COUNT;
 
 /// Adds what the replies to CLUSTER INFO show.
 pub(super) fn add_results(results: &mut [CheckResult], nodes: &[PastedNode]) {
-    let is_explained = results
-        .iter()
-        .any(|it| it.check.cluster_state != ClusterStateUse::Unrelated && !it.state.findings().is_empty());
+    let is_explained = results.iter().any(|it| {
+        it.check.inputs.cluster_state != ClusterStateUse::Unrelated && !it.state.findings().is_empty()
+    });
     let mut findings: Vec<_> = nodes.iter().filter_map(find_problem).collect();
     findings.retain(|(check, _)| !is_explained || !(check.is(&QUORUM_LOST) || check.is(&COMMANDS_REFUSED)));
     let is_healthy = findings.is_empty()
@@ -25,7 +25,8 @@ pub(super) fn add_results(results: &mut [CheckResult], nodes: &[PastedNode]) {
     for result in results.iter_mut().filter(|result| result.state.findings().is_empty()) {
         let own: Vec<_> = findings.extract_if(.., |(check, _)| check.is(result.check)).collect();
         if !own.is_empty()
-            || (is_healthy && result.check.cluster_state == ClusterStateUse::ExplainsFailAndClearedByOk)
+            || (is_healthy
+                && result.check.inputs.cluster_state == ClusterStateUse::ExplainsFailAndClearedByOk)
         {
             result.state = CheckState::from_findings(own.into_iter().map(|(_, finding)| finding));
         }

@@ -35,7 +35,7 @@ pub(super) fn restrict(
 ) -> CheckState {
     let check = of_all_nodes.check;
     let infos = nodes.iter().filter(|node| node.snapshot.info.is_ok()).count();
-    let mut state = match check.in_paste {
+    let mut state = match check.inputs.in_paste {
         Some((SeveralInfos, _)) if infos > 1 => of_all_nodes.state.clone(),
         None | Some((SeveralInfos, _)) => unknown(NEEDS_CLUSTER),
         Some((Info | ReplicaInfo, _)) if infos == 0 => unknown("the text has no INFO"),

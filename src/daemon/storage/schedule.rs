@@ -70,7 +70,7 @@ impl Facts {
             due_alerts: due.map(|alert| (alert.check, alert.severity, alert.place.clone())).collect(),
             keys: history.key_histories.iter().map(|(id, history)| (*id, history.keys)).collect(),
             persistence: history.persistence.clone(),
-            changed_settings: history.times.changed_settings.clone(),
+            changed_settings: history.times.nodes.changed_settings.clone(),
             has_failures: incidents.iter().any(|incident| incident.harm.is_ongoing()),
         }
     }
@@ -215,7 +215,7 @@ mod tests {
                     seen_at: MonotonicTime::default(),
                     is_in_outage: false,
                 };
-                history.times.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
+                history.times.nodes.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
             },
         ];
         for (index, change) in changes.into_iter().enumerate() {

@@ -46,7 +46,7 @@ impl FiringCheck<'_> {
         self.check_result.severity <= effect.severity
             && (is_named
                 || (check.explains_from(&self.shards, effect.check, effect_shard)
-                    && !(effect.check.has_own_cause)(finding, check)))
+                    && !(effect.check.causes.has_own_cause)(finding, check)))
     }
 
     /// Whether a node of this shard may have the last copy of some keys.
@@ -290,7 +290,7 @@ impl<'a> Causes<'a> {
 /// Whether the steps of a finding are shown whatever others guard. The steps that protect a copy need votes, so they wait for
 /// those that restore the votes, which save each copy that they endanger. Those of a group leave guarded shards alone.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
-    finding.guards_last_copy || finding.carries_group || check_result.check.restores_votes
+    finding.guards_last_copy || finding.carries_group || check_result.check.steps.restores_votes
 }
 
 fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {

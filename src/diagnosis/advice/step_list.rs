@@ -70,8 +70,8 @@ impl<'a> StepList<'a> {
             first_dangerous: None,
             last_saving: None,
             skips_settings: false,
-            needs_split_brain_warning: !check.ends_split_brain && has_unsaved_loser(finding, view),
-            may_need_quorum_warning: !check.restores_votes && view.facts.has_gossip && !view.is_pasted,
+            needs_split_brain_warning: !check.steps.ends_split_brain && has_unsaved_loser(finding, view),
+            may_need_quorum_warning: !check.steps.restores_votes && view.facts.has_gossip && !view.is_pasted,
             has_ended: false,
         }
     }

@@ -110,7 +110,7 @@ fn find_group_roles(finding: &Finding) -> Option<Finding> {
 
 fn find_section(check: &Check, situation: &str) -> Section<'static> {
     let own = templates::find_section(check.step_templates(), situation);
-    match check.shares_steps_of.and_then(find_check) {
+    match check.steps.shares_steps_of.and_then(find_check) {
         Some(other) if own.steps.is_empty() => find_section(other, situation),
         _ => own,
     }

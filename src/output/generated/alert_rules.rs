@@ -7,7 +7,7 @@ use itertools::Itertools;
 
 use super::annotations::{format_shared_annotations, format_unreachable_annotations};
 use super::format_duration;
-use crate::checks::{CHECKS, Check};
+use crate::checks::{AlertRules, CHECKS, Check};
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::finding::Severity;
 use crate::model::units;
@@ -102,7 +102,7 @@ pub fn health_rules() -> String {
             let priority = severity.as_str().to_lowercase();
             text += &format!("  - name: redis-cluster-{priority}{part}\n{interval}    rules:\n");
             for check in group {
-                text += &format_rule(check, shared.take_if(|_| !check.needs_all_exporters));
+                text += &format_rule(check, shared.take_if(|_| !check.alerting.needs_all_exporters));
             }
         }
     }
@@ -120,7 +120,7 @@ fn add_after_causes(check: &'static Check, checks: &mut Vec<&'static Check>) {
         return;
     }
     for cause in CHECKS.into_iter().filter(|cause| cause.severity == check.severity) {
-        if cause.explains.contains(&check.code) || cause.inhibits.contains(&check.code) {
+        if cause.explains.contains(&check.code) || cause.alerting.inhibits.contains(&check.code) {
             add_after_causes(cause, checks);
         }
     }
@@ -132,7 +132,7 @@ fn format_rule(check: &Check, shared: Option<String>) -> String {
     let Check { code, summary, .. } = check;
     let annotations = match shared {
         Some(shared) => format!("\n          summary: {summary:?}{shared}"),
-        None if check.needs_all_exporters => format_unreachable_annotations(summary),
+        None if check.alerting.needs_all_exporters => format_unreachable_annotations(summary),
         None => format!(" {{ summary: {summary:?}, <<: *shared }}"),
     };
     let (name, expression) = (alert_name(check), format_expression(check));
@@ -170,10 +170,10 @@ fn format_comment(check: &Check) -> String {
 }
 
 fn format_expression(check: &Check) -> String {
-    let template = match check {
-        Check { needs_all_exporters: true, .. } => UNREACHABLE_EXPRESSION,
-        Check { shares_page_with: Some(_), .. } => RELATED_EXPRESSION,
-        Check { reports_planned_work: true, .. } => PLANNED_EXPRESSION,
+    let template = match check.alerting {
+        AlertRules { needs_all_exporters: true, .. } => UNREACHABLE_EXPRESSION,
+        AlertRules { shares_page_with: Some(_), .. } => RELATED_EXPRESSION,
+        AlertRules { reports_planned_work: true, .. } => PLANNED_EXPRESSION,
         _ => "expr: |\n          IS_DUE",
     };
     template
@@ -181,7 +181,7 @@ fn format_expression(check: &Check) -> String {
         .replace("ALERT_LABELS", "CLUSTER_LABELS,redis_shard,redis_node,check,priority,severity")
         .replace("CLUSTER_LABELS", CLUSTER_LABELS)
         .replace("SERIES", "rediscluster_alert{check=\"CODE\"}")
-        .replace("OTHER_CODE", check.shares_page_with.unwrap_or_default())
+        .replace("OTHER_CODE", check.alerting.shares_page_with.unwrap_or_default())
         .replace("CODE", check.code)
         .replace("LONGER_WINDOW", &format_duration(bridged_time(check) + BRIDGED_TIME / 2))
         .replace("WINDOW", &format_duration(bridged_time(check)))

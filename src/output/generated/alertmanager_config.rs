@@ -143,7 +143,7 @@ pub fn configure_alertmanager(receivers: &Receivers, secrets: &Path, has_dashboa
 fn format_routes() -> String {
     let mut shared = String::new();
     for check in CHECKS {
-        let Some(other) = check.shares_page_with.and_then(find_check) else { continue };
+        let Some(other) = check.alerting.shares_page_with.and_then(find_check) else { continue };
         let (name, other) = (alert_name(check), alert_name(other));
         shared += &format!(
             "        # With the label related_check, these two alerts report one problem, and so open one incident.
@@ -172,7 +172,7 @@ fn format_inhibit_rules() -> String {
         let (pages, others): (Vec<_>, Vec<_>) = explained.partition(|other| other.severity == Severity::P1);
         text += &inhibit_rules(check, "priority=\"P1\"", &pages, "");
         text += &inhibit_rules(check, NO_TICKET, &others, NO_PAGE);
-        let older = Vec::from_iter(check.inhibits.iter().filter_map(|code| find_check(code)));
+        let older = Vec::from_iter(check.alerting.inhibits.iter().filter_map(|code| find_check(code)));
         text += &inhibit_rule(check, NO_TICKET, &older, NO_PAGE, SAME_SHARD);
     }
     (text + EXPORTER_INHIBIT_RULES).replace("ENVIRONMENT", ENVIRONMENT)

@@ -88,7 +88,8 @@ fn list_drawn_limits(limits: &Limits) -> [(&'static str, f64); 12] {
 
 fn rank_verdict(result: &PollResult) -> u32 {
     let mut pages = result.check_results.iter().filter(|it| it.severity == Severity::P1);
-    let is_unreachable = pages.any(|it| it.check.needs_all_exporters && !it.state.findings().is_empty());
+    let is_unreachable =
+        pages.any(|it| it.check.alerting.needs_all_exporters && !it.state.findings().is_empty());
     if is_unreachable && !is_known_to_be_down(result) { 5 } else { compute_verdict(result).rank().into() }
 }
 

@@ -45,7 +45,7 @@ impl ClientListReader {
     pub(super) fn read_old_primaries(&mut self, result: &PollResult, connector: &Arc<Connector>) {
         let mut enabled = result.check_results.iter();
         if !self.tasks.is_empty()
-            || !enabled.any(|it| it.check.extra_query == Some(ExtraQuery::RedirectedClients))
+            || !enabled.any(|it| it.check.inputs.extra_query == Some(ExtraQuery::RedirectedClients))
         {
             return;
         }

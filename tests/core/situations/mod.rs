@@ -31,7 +31,7 @@ fn find_runbook(code: &str, situation: &str) -> Option<&'static str> {
     if list_situations(check).contains(&situation) {
         return Some(check.code);
     }
-    find_runbook(check.shares_steps_of?, situation)
+    find_runbook(check.steps.shares_steps_of?, situation)
 }
 
 /// Whether these arguments of a test program leave tests out.

@@ -20,7 +20,7 @@ pub(crate) fn update(document: &str) -> String {
     }
     let mut costs = Vec::new();
     for check in CHECKS {
-        let Some(row) = check.without_settings else { continue };
+        let Some(row) = check.inputs.without_settings else { continue };
         let link = format!("[`{0}`](../runbooks/{0}.md)", check.code);
         costs.push([link, row.still_finds.to_owned(), row.unknown_when.to_owned()]);
     }

@@ -36,11 +36,11 @@ pub(in crate::checks) static CHECK: Check = check! {
         "commands_refused",
     ],
     sources: &[Source::Gossip],
-    without_settings: Some(SettingsUse::new(
+    inputs.without_settings: Some(SettingsUse::new(
         "It finds lost addresses and wrong ports. It does not find a wrong \
          `cluster-preferred-endpoint-type`.",
     )),
-    in_paste: Some((Reads::Rows, Clearing::Never)),
+    inputs.in_paste: Some((Reads::Rows, Clearing::Never)),
     metrics: &["node_bus_links_down"],
 };
 

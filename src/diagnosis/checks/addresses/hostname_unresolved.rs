@@ -12,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(2),
     summary: "Host name does not resolve: clients may be unable to follow redirects.",
     evaluate: |context| CheckState::from_findings(find_unresolved(context, true)),
-    without_settings: Some(SettingsUse {
+    inputs.without_settings: Some(SettingsUse {
         still_finds: "It finds nothing.",
         unknown_when: "Whenever a primary announces a host name.",
         is_clear_a_guess: |view| view.owners().any(|owner| view.hostname_of(owner).is_some()),

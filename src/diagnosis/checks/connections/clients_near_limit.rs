@@ -17,8 +17,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
-    min_clear_time: minutes(5),
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    alerting.min_clear_time: minutes(5),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["clients_ratio"],
     metrics: &["node_clients_connected", "node_clients_max"],
 };

@@ -29,7 +29,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "New clients refused: a primary takes no new connections, and serves only those that are open.",
     evaluate: evaluate,
     explains: &["node_unreachable"],
-    inhibits: &["clients_near_limit", "cert_expiring"],
+    alerting.inhibits: &["clients_near_limit", "cert_expiring"],
     limits: &["monitoring_connections_per_second"],
     metrics: &["node_connect_up"],
 };

@@ -23,7 +23,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Data lost: a shard has lost most of its keys, or writes that it had confirmed to clients.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
-    expires: true,
+    alerting.expires: true,
     metrics: &["node_keys"],
 };
 

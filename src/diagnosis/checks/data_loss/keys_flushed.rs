@@ -21,7 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
     hurts_clients: true,
-    expires: true,
+    alerting.expires: true,
     limits: &["flush_recent_seconds"],
     metrics: &["node_keys"],
 };

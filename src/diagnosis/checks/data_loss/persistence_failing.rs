@@ -22,7 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Persistence failing: a node cannot save its data and would lose it in a restart.",
     evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(find_save_of_unknown_age(context)),
     sources: &[Source::Info("rdb_last_bgsave_status")],
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["save_duration_seconds"],
     metrics: &["node_rdb_last_save_ok", "node_aof_last_write_ok"],
 };

@@ -18,8 +18,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     sources: &[Source::ReplicaInfo("master_link_status")],
-    is_explained_by: Some(is_explained_by),
-    symptom: Symptom::Replication,
+    causes.is_explained_by: Some(is_explained_by),
+    causes.symptom: Symptom::Replication,
     metrics: &["shard_failures_survived"],
 };
 

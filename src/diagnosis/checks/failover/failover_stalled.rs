@@ -21,8 +21,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["node_failed", "failover_not_ready", "replica_orphaned", "replica_link_down"],
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
-    in_paste: Some((Reads::Rows, Clearing::Never)),
-    is_explained_by: Some(|finding, away| away.has_subject(finding)),
+    inputs.in_paste: Some((Reads::Rows, Clearing::Never)),
+    causes.is_explained_by: Some(|finding, away| away.has_subject(finding)),
     limits: &["failover_timeout_factor", "failover_grace_seconds"],
     metrics: &["slots_uncovered", "failovers_total"],
 };

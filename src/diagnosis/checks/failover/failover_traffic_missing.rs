@@ -17,9 +17,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Traffic missing after a failover: clients do not use the new primary.",
     evaluate: evaluate,
     explains: &["redirect_storm"],
-    extra_query: Some(ExtraQuery::RedirectedClients),
+    inputs.extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,
-    expires: true,
+    alerting.expires: true,
     limits: &["failover_traffic_ratio", "failover_traffic_seconds"],
     metrics: &["failover_traffic_ratio"],
 };

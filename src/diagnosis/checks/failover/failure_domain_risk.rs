@@ -18,7 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: hours(1),
     summary: "Single point of failure: losing one host or zone would uncover slots or lose the quorum.",
     evaluate: evaluate,
-    is_explained_by: Some(is_explained_by),
+    causes.is_explained_by: Some(is_explained_by),
     required_replies: RequiredReplies::Majority,
     metrics: &["shard_domain_failures_survived"],
 };

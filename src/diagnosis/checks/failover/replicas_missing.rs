@@ -25,9 +25,9 @@ pub static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["failover_not_ready"],
     required_replies: RequiredReplies::Majority,
-    in_paste: Some((Reads::AllRows, Clearing::Always)),
-    is_explained_by: Some(is_explained_by),
-    symptom: Symptom::Replication,
+    inputs.in_paste: Some((Reads::AllRows, Clearing::Always)),
+    causes.is_explained_by: Some(is_explained_by),
+    causes.symptom: Symptom::Replication,
     limits: &["expect"],
     metrics: &["node_connected_replicas"],
 };

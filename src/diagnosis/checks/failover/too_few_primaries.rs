@@ -12,7 +12,7 @@ pub static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
-    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),
     limits: &["voting_primaries"],
     metrics: &["voting_primaries"],
 };

@@ -12,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: hours(1),
     summary: "Limit reached within days: memory, connections, CPU time or a replication buffer will not suffice.",
     evaluate: evaluate,
-    shares_steps_of: Some("memory_exhaustion"),
+    steps.shares_steps_of: Some("memory_exhaustion"),
     metrics: &["node_full_in_seconds"],
 };
 

@@ -12,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(10),
     summary: "Limit reached within hours: a node will refuse writes or connections.",
     evaluate: evaluate,
-    shares_steps_of: Some("memory_exhaustion"),
+    steps.shares_steps_of: Some("memory_exhaustion"),
     metrics: &["node_full_in_seconds"],
 };
 

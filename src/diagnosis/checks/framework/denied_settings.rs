@@ -35,7 +35,7 @@ fn find_denying_node(view: &ClusterView) -> Option<&Member> {
 
 /// Why a check cannot be clear; `None` if it can.
 pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView) -> Option<String> {
-    let row = check.without_settings?;
+    let row = check.inputs.without_settings?;
     let node = find_denying_node(view).filter(|_| (row.is_clear_a_guess)(view))?;
     Some(format!("the exporter's user may not read the settings of {node}"))
 }
@@ -45,6 +45,6 @@ impl Check {
     /// alerts must then end, and their holds start again, as with a clear result.
     #[doc(hidden)]
     pub fn lacks_settings(&self, view: &ClusterView) -> bool {
-        self.without_settings.is_some() && find_denying_node(view).is_some()
+        self.inputs.without_settings.is_some() && find_denying_node(view).is_some()
     }
 }

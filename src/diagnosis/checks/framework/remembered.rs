@@ -68,7 +68,7 @@ pub(in crate::checks) fn last_keys(context: &Context<'_>, id: NodeId) -> Remembe
 /// How new the keys of a node were at its last reply. They are listed only for nodes whose copies the steps compare.
 pub(in crate::checks) fn key_copies(context: &Context<'_>, id: NodeId) -> Remembered<KeyCopies> {
     let replied_at = context.history.key_histories.get(&id).map(|history| history.replied_at);
-    remember(context, context.history.times.key_copies.get(&id).copied().zip(replied_at))
+    remember(context, context.history.times.nodes.key_copies.get(&id).copied().zip(replied_at))
 }
 
 /// The last time that a node lost most of its keys, unless they are back.
@@ -79,7 +79,7 @@ pub(in crate::checks) fn last_key_loss(context: &Context<'_>, id: NodeId) -> Rem
 
 /// What a node saved to disk when it last reported that.
 pub(in crate::checks) fn last_persistence(context: &Context<'_>, id: NodeId) -> Remembered<Persistence> {
-    let seen_at = context.history.times.persistence.get(&id).copied();
+    let seen_at = context.history.times.nodes.persistence_seen_at.get(&id).copied();
     remember(context, context.history.persistence.get(&id).copied().zip(seen_at))
 }
 
@@ -89,7 +89,7 @@ pub(in crate::checks) fn setting_before_change<'a>(
     id: NodeId,
     name: &str,
 ) -> Remembered<&'a str> {
-    let change = context.history.times.changed_settings.get(&(id, name.to_owned()));
+    let change = context.history.times.nodes.changed_settings.get(&(id, name.to_owned()));
     remember(context, change.map(|change| (&*change.before, change.seen_at)))
 }
 
@@ -98,6 +98,7 @@ pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId
     context
         .history
         .times
+        .nodes
         .changed_settings
         .get(&(id, name.to_owned()))
         .is_some_and(|change| change.is_in_outage)
@@ -105,7 +106,7 @@ pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId
 
 /// Whether a replica has the writes of a primary up to its last reply. If so, the age is that of the reply.
 pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
-    let seen = context.history.times.replicated.get(&id).map(|replicated| match *replicated {
+    let seen = context.history.times.nodes.replicated.get(&id).map(|replicated| match *replicated {
         Replicated::UpTo(at) => (true, at),
         Replicated::Incompletely => (false, context.view.polled_at),
     });
@@ -142,17 +143,17 @@ pub(in crate::checks) fn has_kept_keys(context: &Context<'_>, id: NodeId) -> boo
 
 /// What a node was doing at its last reply before its latest silence; never seen if it did nothing notable.
 pub(in crate::checks) fn work_before_silence<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a Work> {
-    remember(context, context.history.times.work_before_silence.get(&id).map(|(work, at)| (work, *at)))
+    remember(context, context.history.times.nodes.work_before_silence.get(&id).map(|(work, at)| (work, *at)))
 }
 
 /// The last writes that a node has deleted when it became a replica.
 pub(in crate::checks) fn lost_writes<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a LostWrites> {
-    remember(context, context.history.times.lost_writes.get(&id).map(|loss| (loss, loss.seen_at)))
+    remember(context, context.history.times.nodes.lost_writes.get(&id).map(|loss| (loss, loss.seen_at)))
 }
 
 /// Whether a node was seen to move in a restart, and still calls itself by its former address.
 pub(in crate::checks) fn has_old_address(context: &Context<'_>, id: NodeId) -> bool {
-    context.history.times.with_old_address.contains(&id)
+    context.history.times.nodes.with_old_address.contains(&id)
 }
 
 /// The moment at which the replication buffers of a node were last enlarged.
@@ -192,7 +193,7 @@ pub(in crate::checks) fn last_unformed(context: &Context<'_>) -> Remembered<()> 
 
 /// The first poll in which clients were directed to a node by an IP address, or by a name that resolved.
 pub(in crate::checks) fn followed_directions(context: &Context<'_>, id: NodeId) -> Remembered<()> {
-    remember(context, context.history.times.followed_directions.get(&id).map(|at| ((), *at)))
+    remember(context, context.history.times.nodes.directions_followed_at.get(&id).map(|at| ((), *at)))
 }
 
 /// The nodes of another configured cluster when it last shared none with this one.
@@ -228,12 +229,13 @@ pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) ->
 
 /// The availability zone that a node reports, or has reported last.
 pub(in crate::checks) fn last_zone<'a>(context: &Context<'a>, node: &'a Member) -> Option<&'a str> {
-    node.availability_zone().or_else(|| context.history.times.last_zones.get(&node.id).map(|zone| &**zone))
+    node.availability_zone()
+        .or_else(|| context.history.times.nodes.last_zones.get(&node.id).map(|zone| &**zone))
 }
 
 /// The `used_memory` of a primary before it has grown suddenly.
 pub(in crate::checks) fn memory_before_surge(context: &Context<'_>, id: NodeId) -> Remembered<u64> {
-    Remembered::new(context.history.times.memory_before_surge.get(&id).copied(), context.view.polled_at)
+    Remembered::new(context.history.times.nodes.memory_before_surge.get(&id).copied(), context.view.polled_at)
 }
 
 /// What a primary held before its memory last grew.
@@ -241,7 +243,7 @@ pub(in crate::checks) fn memory_before_growth<'a>(
     context: &Context<'a>,
     id: NodeId,
 ) -> Remembered<&'a Contents> {
-    remember(context, context.history.times.memory_before_growth.get(&id).map(|it| (it, it.at)))
+    remember(context, context.history.times.nodes.memory_before_growth.get(&id).map(|it| (it, it.at)))
 }
 
 /// The requests for a handover that a primary has received in the last ten minutes, and that have changed no role.

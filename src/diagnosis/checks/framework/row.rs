@@ -40,9 +40,6 @@ pub struct Check {
     pub explains: &'static [&'static str],
     /// What to do, in Markdown: the page in `docs/runbooks`, followed by the templates of the steps.
     pub runbook: &'static str,
-    /// The check whose runbook has the steps for the situations that its own lacks.
-    #[doc(hidden)]
-    pub shares_steps_of: Option<&'static str>,
     /// Which nodes must have replied.
     pub required_replies: RequiredReplies,
     /// What the check reads, if some servers do not have it: the check is not applicable there.
@@ -55,76 +52,124 @@ pub struct Check {
     /// The metrics that show its problem, without the prefix `rediscluster_`.
     #[doc(hidden)]
     pub metrics: &'static [&'static str],
-    /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
-    /// inhibit the other. They share a group in Alertmanager.
-    #[doc(hidden)]
-    pub shares_page_with: Option<&'static str>,
     /// Whether commands of clients fail or wait while it fires. Among checks of one priority, these come first.
     #[doc(hidden)]
     pub hurts_clients: bool,
-    /// Whether it explains findings in every shard.
     #[doc(hidden)]
+    pub causes: CauseRules,
+    #[doc(hidden)]
+    pub alerting: AlertRules,
+    #[doc(hidden)]
+    pub steps: StepRules,
+    #[doc(hidden)]
+    pub inputs: Inputs,
+}
+
+/// How the findings of a check relate to other findings.
+#[derive(Debug)]
+pub struct CauseRules {
+    /// Whether it explains findings in every shard.
     pub is_cluster_wide: bool,
     /// Whether its findings in a shard are explained only by findings in the same shard, even if their check is cluster-wide.
-    #[doc(hidden)]
     pub has_local_causes: bool,
+    /// Whether these nodes explain a finding, so that the steps for their group repair it.
+    pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
+    /// Joins those of its findings that are one problem although no node is away.
+    pub join_findings: Option<fn(&Context<'_>, &mut [Finding])>,
+    /// Whether a finding has a cause of its own, although this other check explains findings of its check.
+    pub has_own_cause: fn(&Finding, &Check) -> bool,
+    /// Whether its alert tells that the nodes of its findings have failed.
+    pub reports_failed_nodes: bool,
+    /// What its findings are about, as far as that limits the changes which are shown with them.
+    pub symptom: Symptom,
+}
+
+impl CauseRules {
+    pub(in crate::checks) const DEFAULT: Self = Self {
+        is_cluster_wide: false,
+        has_local_causes: false,
+        is_explained_by: None,
+        join_findings: None,
+        has_own_cause: |_, _| false,
+        reports_failed_nodes: false,
+        symptom: Symptom::Other,
+    };
+}
+
+/// How the alert of a check begins, ends and is sent.
+#[derive(Debug)]
+pub struct AlertRules {
+    /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
+    /// inhibit the other. They share a group in Alertmanager.
+    pub shares_page_with: Option<&'static str>,
     /// The checks whose alerts Alertmanager inhibits in the same shard, if this check is newer than they are. Alert rules of older
     /// versions have no alert for it, so the exporter never holds back an alert because of it. Unlike `explains`, this does not
     /// make its own alert last longer.
-    #[doc(hidden)]
     pub inhibits: &'static [&'static str],
     /// How long it must be clear before its alert ends, if its values fluctuate around their limit, or if it cannot evaluate a
     /// node that saves its dataset.
-    #[doc(hidden)]
     pub min_clear_time: Duration,
-    /// Whether a problem counts only if two polls in a row show it. The check is unknown if a node has missed the first of them.
-    #[doc(hidden)]
-    pub needs_two_polls: bool,
     /// Whether its alert fires only while no other exporter finds it clear.
-    #[doc(hidden)]
     pub needs_all_exporters: bool,
     /// Whether some of its findings report only planned work. Their alerts have the label `planned`.
-    #[doc(hidden)]
     pub reports_planned_work: bool,
-    /// Whether it needs no majority once the cluster has dissolved.
-    #[doc(hidden)]
-    pub reports_dissolved_cluster: bool,
+    /// Whether its findings can close only because they are old. The problem has not ended then.
+    pub expires: bool,
+}
+
+impl AlertRules {
+    pub(in crate::checks) const DEFAULT: Self = Self {
+        shares_page_with: None,
+        inhibits: &[],
+        min_clear_time: Duration::ZERO,
+        needs_all_exporters: false,
+        reports_planned_work: false,
+        expires: false,
+    };
+}
+
+/// Where the steps of a check come from, and when they are shown.
+#[derive(Debug)]
+pub struct StepRules {
+    /// The check whose runbook has the steps for the situations that its own lacks.
+    pub shares_steps_of: Option<&'static str>,
     /// Whether its steps are written for slots with two primaries.
-    #[doc(hidden)]
     pub ends_split_brain: bool,
     /// Whether its steps bring back the votes for failovers. They are shown whatever other findings guard.
-    #[doc(hidden)]
     pub restores_votes: bool,
-    /// Whether these nodes explain a finding, so that the steps for their group repair it.
-    #[doc(hidden)]
-    pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
-    /// Joins those of its findings that are one problem although no node is away.
-    #[doc(hidden)]
-    pub join_findings: Option<fn(&Context<'_>, &mut [Finding])>,
-    /// Whether a finding has a cause of its own, although this other check explains findings of its check.
-    #[doc(hidden)]
-    pub has_own_cause: fn(&Finding, &Check) -> bool,
-    /// Whether its alert tells that the nodes of its findings have failed.
-    #[doc(hidden)]
-    pub reports_failed_nodes: bool,
-    /// Whether its findings can close only because they are old. The problem has not ended then.
-    #[doc(hidden)]
-    pub expires: bool,
-    /// What its findings are about, as far as that limits the changes which are shown with them.
-    #[doc(hidden)]
-    pub symptom: Symptom,
+}
+
+impl StepRules {
+    pub(in crate::checks) const DEFAULT: Self =
+        Self { shares_steps_of: None, ends_split_brain: false, restores_votes: false };
+}
+
+/// What a check needs, and what it does with less.
+#[derive(Debug)]
+pub struct Inputs {
+    /// Whether a problem counts only if two polls in a row show it. The check is unknown if a node has missed the first of them.
+    pub needs_two_polls: bool,
+    /// Whether it needs no majority once the cluster has dissolved.
+    pub reports_dissolved_cluster: bool,
     /// What polls query only for this check.
-    #[doc(hidden)]
     pub extra_query: Option<ExtraQuery>,
     /// What it does if the exporter may not run CONFIG GET.
-    #[doc(hidden)]
     pub without_settings: Option<SettingsUse>,
     /// What pasted text can decide; `None` if the check needs a second poll, the settings or all nodes.
-    #[doc(hidden)]
     pub in_paste: Option<(Reads, Clearing)>,
     /// What a pasted `cluster_state` shows about it.
-    #[doc(hidden)]
     pub cluster_state: ClusterStateUse,
+}
+
+impl Inputs {
+    pub(in crate::checks) const DEFAULT: Self = Self {
+        needs_two_polls: false,
+        reports_dissolved_cluster: false,
+        extra_query: None,
+        without_settings: None,
+        in_paste: None,
+        cluster_state: ClusterStateUse::Unrelated,
+    };
 }
 
 /// What the findings of a check are about.
@@ -216,7 +261,7 @@ impl Check {
     /// Whether nodes that are away can cause its findings.
     #[doc(hidden)]
     pub fn follows_absences(&self) -> bool {
-        self.is_explained_by.is_some()
+        self.causes.is_explained_by.is_some()
     }
 
     /// Its configured severity; `None` if it is disabled.
@@ -235,7 +280,7 @@ impl Check {
     /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own
     /// shard, and those that concern no single shard.
     pub fn explains_in_every_shard(&self, effect: &Self) -> bool {
-        self.is_cluster_wide && !effect.has_local_causes
+        self.causes.is_cluster_wide && !effect.causes.has_local_causes
     }
 
     /// Whether a finding of this check in any of these shards explains one of `effect`.
@@ -253,17 +298,18 @@ impl Check {
     }
 }
 
-/// Creates a row of the table. The first five fields are required. By default, a check explains no
+/// Creates a row of the table. The first five fields are required, and one in a group is set as in `alerting.expires: true`.
+/// By default, a check explains no
 /// other, needs the reply of any node, and applies to all servers. The build fails without its runbook, or without the
 /// templates of its steps next to its source file.
 macro_rules! check {
     (
         code: $code:literal, severity: $severity:expr, hold: $hold:expr, summary: $summary:expr,
-        evaluate: $evaluate:expr, $($field:ident: $value:expr,)*
+        evaluate: $evaluate:expr, $($($field:ident).+: $value:expr,)*
     ) => {
-        Check {
-            $($field: $value,)*
-                ..Check {
+        {
+            #[allow(unused_mut, reason = "a row may have only the required fields")]
+            let mut check = Check {
                 code: $code,
                 severity: $severity,
                 hold: $hold,
@@ -278,32 +324,16 @@ macro_rules! check {
                 explains: &[],
                 limits: &[],
                 metrics: &[],
-                shares_page_with: None,
-                shares_steps_of: None,
                 required_replies: RequiredReplies::AnyNode,
                 sources: &[],
                 hurts_clients: matches!($severity, Severity::P1),
-                is_cluster_wide: false,
-                has_local_causes: false,
-                inhibits: &[],
-                min_clear_time: std::time::Duration::ZERO,
-                needs_two_polls: false,
-                needs_all_exporters: false,
-                reports_planned_work: false,
-                reports_dissolved_cluster: false,
-                ends_split_brain: false,
-                restores_votes: false,
-                is_explained_by: None,
-                join_findings: None,
-                has_own_cause: |_, _| false,
-                reports_failed_nodes: false,
-                expires: false,
-                symptom: Symptom::Other,
-                extra_query: None,
-                without_settings: None,
-                in_paste: None,
-                cluster_state: ClusterStateUse::Unrelated,
-            }
+                causes: $crate::checks::framework::row::CauseRules::DEFAULT,
+                alerting: $crate::checks::framework::row::AlertRules::DEFAULT,
+                steps: $crate::checks::framework::row::StepRules::DEFAULT,
+                inputs: $crate::checks::framework::row::Inputs::DEFAULT,
+            };
+            $(check.$($field).+ = $value;)*
+            check
         }
     };
 }

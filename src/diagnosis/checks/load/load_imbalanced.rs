@@ -25,8 +25,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Unbalanced load: one shard will reach its capacity before the others.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
-    min_clear_time: minutes(10),
-    extra_query: Some(ExtraQuery::HotSlots),
+    alerting.min_clear_time: minutes(10),
+    inputs.extra_query: Some(ExtraQuery::HotSlots),
     limits: &["load_imbalance_ratio"],
     metrics: &["node_memory_used_bytes", "node_keys", "node_requests_total"],
 };

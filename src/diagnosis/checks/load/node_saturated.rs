@@ -15,10 +15,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
     evaluate: |context| evaluate_saturation(context, |_, _| true),
     // For `node_slow`, which needs the steps of both.
-    shares_steps_of: Some("node_stalled"),
+    steps.shares_steps_of: Some("node_stalled"),
     sources: SOURCES,
-    extra_query: Some(ExtraQuery::HotSlots),
-    symptom: Symptom::Slowness,
+    inputs.extra_query: Some(ExtraQuery::HotSlots),
+    causes.symptom: Symptom::Slowness,
     limits: &["busy_ratio"],
     metrics: &["node_busy_ratio"],
 };

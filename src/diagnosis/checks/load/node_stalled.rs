@@ -17,8 +17,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Stall: a node was blocked for seconds, and all its clients had to wait.",
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CommandStats)],
-    expires: true,
-    symptom: Symptom::Slowness,
+    alerting.expires: true,
+    causes.symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "stall_recent_seconds"],
     metrics: &["node_response_seconds", "node_stalls_total"],
 };

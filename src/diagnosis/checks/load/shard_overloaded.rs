@@ -12,9 +12,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| evaluate_saturation(context, is_overloaded),
     sources: SOURCES,
     explains: &["node_saturated", "node_slow", "node_stalled", "node_unreachable", "slots_flapping", "slots_interrupted"],
-    shares_steps_of: Some("node_saturated"),
-    extra_query: Some(ExtraQuery::HotSlots),
-    symptom: Symptom::Slowness,
+    steps.shares_steps_of: Some("node_saturated"),
+    inputs.extra_query: Some(ExtraQuery::HotSlots),
+    causes.symptom: Symptom::Slowness,
     limits: &["slow_reply_seconds", "busy_ratio"],
     metrics: &["node_busy_ratio", "node_response_seconds"],
 };

@@ -15,8 +15,8 @@ pub static CHECK: Check = check! {
     summary: "Cluster not formed: its nodes serve no slots.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
-    in_paste: Some((Reads::AllSlots, Clearing::Always)),
-    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    inputs.cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
     hurts_clients: true,
     metrics: &["node_slots_owned"],
 };

@@ -16,8 +16,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["membership_disagrees", "nodes_unexpected", "replica_orphaned"],
     required_replies: RequiredReplies::Nothing,
-    is_cluster_wide: true,
-    ends_split_brain: true,
+    causes.is_cluster_wide: true,
+    steps.ends_split_brain: true,
     metrics: &["nodes_known"],
 };
 

@@ -22,7 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.",
     evaluate: evaluate,
     sources: &[Source::Gossip],
-    in_paste: Some((Reads::Rows, Clearing::Always)),
+    inputs.in_paste: Some((Reads::Rows, Clearing::Always)),
     limits: &["failover_recent_seconds"],
     metrics: &["node_known_nodes"],
 };

@@ -26,7 +26,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Membership differs: reachable nodes do not know the same set of nodes.",
     evaluate: evaluate,
     explains: &["nodes_unexpected"],
-    in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
+    inputs.in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
     metrics: &["node_known_nodes"],
 };
 

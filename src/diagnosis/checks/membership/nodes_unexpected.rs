@@ -14,7 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
-    in_paste: Some((Reads::AllRows, Clearing::Always)),
+    inputs.in_paste: Some((Reads::AllRows, Clearing::Always)),
     limits: &["expect"],
     metrics: &["nodes_known", "primaries"],
 };

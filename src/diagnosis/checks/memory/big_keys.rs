@@ -15,7 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Big keys: a node blocks while such a key is migrated or deleted.",
     evaluate: evaluate,
     sources: &[Source::Section("Keysizes")],
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["big_key_bytes"],
 };
 

@@ -30,9 +30,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(15),
     summary: "Eviction pressure: a node evicts keys that clients still need.",
     evaluate: evaluate,
-    shares_steps_of: Some("memory_exhaustion"),
+    steps.shares_steps_of: Some("memory_exhaustion"),
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
-    min_clear_time: minutes(5),
+    alerting.min_clear_time: minutes(5),
     hurts_clients: true,
     metrics: &["node_keys_evicted_total", "node_keyspace_misses_total"],
 };

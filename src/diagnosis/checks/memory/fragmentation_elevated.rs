@@ -11,10 +11,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: hours(1),
     summary: "Elevated fragmentation: a node uses more memory than its data needs.",
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_elevated_ratio),
-    shares_steps_of: Some("fragmentation_high"),
+    steps.shares_steps_of: Some("fragmentation_high"),
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
-    min_clear_time: minutes(10),
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    alerting.min_clear_time: minutes(10),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["fragmentation_elevated_ratio", "fragmentation_bytes", "fragmentation_used_ratio"],
     metrics: &["node_memory_fragmentation_ratio", "node_memory_fragmentation_bytes"],
 };

@@ -24,8 +24,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_ratio),
     explains: &["fragmentation_elevated"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
-    min_clear_time: minutes(10),
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    alerting.min_clear_time: minutes(10),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["fragmentation_ratio", "fragmentation_bytes", "fragmentation_used_ratio"],
     metrics: &["node_memory_fragmentation_ratio", "node_memory_fragmentation_bytes"],
 };

@@ -13,7 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "High script memory: Lua scripts use memory that eviction cannot free.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Info("used_memory_lua")],
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["lua_memory_bytes"],
     metrics: &["node_memory_script_engines_bytes", "node_memory_scripts_bytes"],
 };

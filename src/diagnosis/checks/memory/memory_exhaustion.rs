@@ -29,8 +29,8 @@ pub static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["eviction_pressure"],
     sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
-    min_clear_time: minutes(2),
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    alerting.min_clear_time: minutes(2),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     limits: &["memory_used_ratio", "host_memory_bytes"],
     metrics: &["node_memory_used_bytes", "node_memory_limit_bytes"],
 };

@@ -16,7 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     explains: &["node_slow"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
-    in_paste: Some((Reads::Info, Clearing::Always)),
+    inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     hurts_clients: true,
     limits: &["swapping_ratio", "swapping_used_bytes"],
     metrics: &["node_memory_rss_bytes", "node_memory_used_bytes"],

@@ -35,8 +35,8 @@ pub static CHECK: Check = check! {
     summary: "Slot migration stalled or failed: clients may not find keys of slots that were left open.",
     evaluate: evaluate,
     explains: &["migration_slow"],
-    in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
-    needs_two_polls: true,
+    inputs.in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
+    inputs.needs_two_polls: true,
     hurts_clients: true,
     limits: &[
         "migration_stalled_seconds",

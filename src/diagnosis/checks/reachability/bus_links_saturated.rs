@@ -16,7 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.",
     evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Gossip, Source::Command(CommandId::ClusterLinks)],
-    without_settings: Some(SettingsUse::new(
+    inputs.without_settings: Some(SettingsUse::new(
         "It finds cluster bus links that a node has closed because their send buffer was full.",
     )),
     limits: &["bus_link_buffer_ratio"],

@@ -22,8 +22,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["view_incomplete", "node_unreachable", "quorum_lost", "slots_uncovered", "seeds_disagree"],
     required_replies: RequiredReplies::Nothing,
-    is_cluster_wide: true,
-    needs_all_exporters: true,
+    causes.is_cluster_wide: true,
+    alerting.needs_all_exporters: true,
     metrics: &["up", "node_ask_error"],
 };
 

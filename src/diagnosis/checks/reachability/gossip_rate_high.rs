@@ -27,8 +27,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "High gossip rate: a node sends more cluster bus messages than a stable cluster needs.",
     evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Gossip],
-    min_clear_time: minutes(10),
-    without_settings: Some(SettingsUse {
+    alerting.min_clear_time: minutes(10),
+    inputs.without_settings: Some(SettingsUse {
         still_finds: "It finds a high rate of cluster bus messages if the rate is above the threshold \
                       `limits.gossip_messages_per_second`.",
         unknown_when: "Whenever it finds no problem, unless you have set \

@@ -28,10 +28,10 @@ pub(crate) static CHECK: Check = check! {
     explains: &["node_unreachable", "replicas_missing", "ghost_nodes"],
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
-    in_paste: Some((Reads::Rows, Clearing::Always)),
-    is_explained_by: Some(is_explained_by),
-    has_own_cause: |finding, cause| cause.ends_split_brain && finding.situation == REPLACED_OR_REPLICA,
-    reports_failed_nodes: true,
+    inputs.in_paste: Some((Reads::Rows, Clearing::Always)),
+    causes.is_explained_by: Some(is_explained_by),
+    causes.has_own_cause: |finding, cause| cause.steps.ends_split_brain && finding.situation == REPLACED_OR_REPLICA,
+    causes.reports_failed_nodes: true,
     metrics: &["node_suspected_by", "node_up"],
 };
 

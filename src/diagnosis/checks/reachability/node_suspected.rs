@@ -23,10 +23,10 @@ pub static CHECK: Check = check! {
     summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.",
     evaluate: evaluate,
     sources: &[Source::Gossip],
-    in_paste: Some((Reads::Rows, Clearing::Always)),
-    needs_two_polls: true,
-    join_findings: Some(join_suspects),
-    is_explained_by: Some(is_explained_by),
+    inputs.in_paste: Some((Reads::Rows, Clearing::Always)),
+    inputs.needs_two_polls: true,
+    causes.join_findings: Some(join_suspects),
+    causes.is_explained_by: Some(is_explained_by),
     metrics: &["node_suspected_by"],
 };
 

@@ -27,12 +27,12 @@ pub static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.",
     evaluate: evaluate,
-    is_explained_by: Some(is_explained_by),
-    has_own_cause: |finding, cause| {
+    causes.is_explained_by: Some(is_explained_by),
+    causes.has_own_cause: |finding, cause| {
         cause.follows_absences()
             && [situation::LOGIN_REJECTED, CREDENTIALS_OUTDATED].contains(&finding.situation)
     },
-    symptom: Symptom::Slowness,
+    causes.symptom: Symptom::Slowness,
     metrics: &["node_up", "node_connect_up"],
 };
 

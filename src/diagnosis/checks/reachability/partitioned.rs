@@ -16,10 +16,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["node_suspected", "slot_maps_disagree", "commands_refused"],
     sources: &[Source::Gossip],
-    is_cluster_wide: true,
-    in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
+    causes.is_cluster_wide: true,
+    inputs.in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
     hurts_clients: true,
-    is_explained_by: Some(|_, away| away.list().any(Member::is_up)),
+    causes.is_explained_by: Some(|_, away| away.list().any(Member::is_up)),
     metrics: &["partitions"],
 };
 

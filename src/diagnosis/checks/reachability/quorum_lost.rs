@@ -25,11 +25,11 @@ pub static CHECK: Check = check! {
     explains: &["failover_stalled", "view_incomplete", "partitioned", "commands_refused", "node_unreachable"],
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Gossip],
-    is_cluster_wide: true,
-    restores_votes: true,
-    in_paste: Some((Reads::AllSlots, Clearing::Always)),
-    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
-    is_explained_by: Some(is_explained_by),
+    causes.is_cluster_wide: true,
+    steps.restores_votes: true,
+    inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    inputs.cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    causes.is_explained_by: Some(is_explained_by),
     metrics: &["voting_primaries_reachable", "quorum_size"],
 };
 

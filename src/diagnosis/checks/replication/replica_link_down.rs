@@ -29,12 +29,12 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],
     sources: &[Source::ReplicaInfo("master_link_status")],
-    in_paste: Some((Reads::ReplicaInfo, Clearing::Always)),
-    is_explained_by: Some(|finding, away| {
+    inputs.in_paste: Some((Reads::ReplicaInfo, Clearing::Always)),
+    causes.is_explained_by: Some(|finding, away| {
         finding.situation == situation::NO_CONNECTION && away.breaks_link(finding)
     }),
-    join_findings: Some(join_held_replicas),
-    symptom: Symptom::Replication,
+    causes.join_findings: Some(join_held_replicas),
+    causes.symptom: Symptom::Replication,
     metrics: &["node_replication_link_up"],
 };
 

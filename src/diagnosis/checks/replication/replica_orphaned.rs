@@ -17,9 +17,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     explains: &["replica_link_down"],
     required_replies: RequiredReplies::Majority,
-    needs_two_polls: true,
-    is_explained_by: Some(|finding, away| away.breaks_link(finding)),
-    symptom: Symptom::Replication,
+    inputs.needs_two_polls: true,
+    causes.is_explained_by: Some(|finding, away| away.breaks_link(finding)),
+    causes.symptom: Symptom::Replication,
     metrics: &["node_replication_link_up"],
 };
 

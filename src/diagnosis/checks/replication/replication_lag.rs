@@ -26,10 +26,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.",
     evaluate: evaluate,
-    shares_steps_of: Some("node_saturated"),
+    steps.shares_steps_of: Some("node_saturated"),
     sources: REPLICATION_OFFSETS,
-    is_explained_by: Some(|finding, away| away.breaks_link(finding)),
-    symptom: Symptom::Replication,
+    causes.is_explained_by: Some(|finding, away| away.breaks_link(finding)),
+    causes.symptom: Symptom::Replication,
     limits: &["replication_lag_bytes", "replication_lag_seconds"],
     metrics: &["node_replication_lag_bytes", "node_replication_lag_seconds"],
 };

@@ -27,10 +27,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Critical replication lag: if the link breaks, a replica needs a full sync.",
     evaluate: |context| evaluate_lags(context, |member, replica| evaluate_replica(context, member, replica)),
     explains: &["replication_lag"],
-    shares_steps_of: Some("replication_lag"),
+    steps.shares_steps_of: Some("replication_lag"),
     sources: REPLICATION_OFFSETS,
-    is_explained_by: Some(|finding, away| away.breaks_link(finding)),
-    symptom: Symptom::Replication,
+    causes.is_explained_by: Some(|finding, away| away.breaks_link(finding)),
+    causes.symptom: Symptom::Replication,
     limits: &["replication_lag_critical_bytes", "replication_lag_backlog_ratio", "replication_lag_output_buffer_ratio"],
     metrics: &["node_replication_lag_bytes", "node_replication_backlog_history_bytes"],
 };

@@ -30,9 +30,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.",
     evaluate: evaluate,
     explains: &["replication_lag", "replication_lag_critical", "replica_link_down"],
-    shares_steps_of: Some("slots_flapping"),
+    steps.shares_steps_of: Some("slots_flapping"),
     sources: &[Source::Info("sync_full")],
-    symptom: Symptom::Replication,
+    causes.symptom: Symptom::Replication,
     limits: &["full_resyncs", "full_resyncs_window_seconds"],
     metrics: &["node_resyncs_full_total"],
 };

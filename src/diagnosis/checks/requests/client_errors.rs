@@ -14,7 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Client errors: some client keeps sending requests or logins that fail.",
     evaluate: |context| context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context)),
     sources: &[Source::Info("total_error_replies")],
-    shares_steps_of: Some("requests_failing"),
+    steps.shares_steps_of: Some("requests_failing"),
     limits: &["errors_per_second", "ignored_error_codes", "ignored_error_commands"],
     metrics: &["node_request_errors_total"],
 };

@@ -29,19 +29,19 @@ pub static CHECK: Check = check! {
     summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.",
     evaluate: evaluate,
     explains: &["requests_failing"],
-    shares_steps_of: Some("requests_failing"),
+    steps.shares_steps_of: Some("requests_failing"),
     sources: &[Source::Info("total_error_replies")],
     // A lost quorum makes the whole cluster refuse commands, which is a finding without a shard. If a single node refuses them, it
     // has a reason of its own, such as full memory.
-    has_local_causes: true,
-    is_explained_by: Some(is_explained_by),
-    has_own_cause: |finding, _| {
+    causes.has_local_causes: true,
+    causes.is_explained_by: Some(is_explained_by),
+    causes.has_own_cause: |finding, _| {
         [situation::MEMORY_IS_FULL, situation::SAVING_FAILS, situation::WRITES_ARE_PAUSED]
             .contains(&finding.situation)
     },
     limits: &["failed_requests_critical_ratio", "fallen_requests_ratio"],
     metrics: &["node_errors_total", "node_cluster_state_ok"],
-    shares_page_with: Some("memory_exhaustion"),
+    alerting.shares_page_with: Some("memory_exhaustion"),
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

@@ -17,7 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.",
     evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Info("total_error_replies")],
-    min_clear_time: minutes(2),
+    alerting.min_clear_time: minutes(2),
     hurts_clients: true,
     limits: &["redirects_per_second"],
     metrics: &["node_errors_total"],

@@ -36,7 +36,7 @@ pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact
     }
     for result in results {
         let CheckState::Firing(findings) = &mut result.state else { continue };
-        if let Some(join) = result.check.join_findings {
+        if let Some(join) = result.check.causes.join_findings {
             join(context, findings);
         }
         findings.sort_by_key(|finding| !finding.carries_group);
@@ -54,7 +54,8 @@ fn join_group<'a>(
     for CheckResult { check, severity, state, .. } in results {
         let CheckState::Firing(findings) = state else { continue };
         for finding in findings {
-            if finding.group.is_none() && check.is_explained_by.is_some_and(|test| test(finding, away)) {
+            if finding.group.is_none() && check.causes.is_explained_by.is_some_and(|test| test(finding, away))
+            {
                 parts.push((*severity, *check, finding));
             } else if needs_own_steps(check, finding) {
                 let Some(shard) = finding.subject.shard_in(view) else { return };
@@ -92,12 +93,16 @@ fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
     let is_unreachable = check.explains.contains(&QUORUM_LOST.code);
     let has_rare_repair =
         finding.situation == situation::WRONG_BUS_PORT || !finding.nodes_with_role(role::WORKING).is_empty();
-    finding.guards_last_copy || check.ends_split_brain || is_other_cause || is_unreachable || has_rare_repair
+    finding.guards_last_copy
+        || check.steps.ends_split_brain
+        || is_other_cause
+        || is_unreachable
+        || has_rare_repair
 }
 
 /// Whether the steps of the carrier fit the whole group. Those for a lost quorum are about all primaries. While no peer misses the nodes,
 /// it is enough to test one of them.
 fn has_steps_for_all(carrier: &Check, away: &AwayNodes<'_>) -> bool {
     let is_unnoticed = carrier.is(&NODE_UNREACHABLE) && away.list().all(|node| node.flagged_by == 0);
-    is_unnoticed || (carrier.restores_votes && away.view.coverage.conflicting.is_empty())
+    is_unnoticed || (carrier.steps.restores_votes && away.view.coverage.conflicting.is_empty())
 }

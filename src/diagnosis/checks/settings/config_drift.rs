@@ -37,7 +37,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.",
     evaluate: |context| evaluate(context).or_unknown(find_disabled_config(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
-    without_settings: Some(SettingsUse::new(
+    inputs.without_settings: Some(SettingsUse::new(
         "It finds nodes that differ in `maxmemory`, `maxmemory-policy` or `repl-backlog-size`.",
     )),
 };

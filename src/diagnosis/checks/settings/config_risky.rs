@@ -44,7 +44,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Risky settings: a failure will cost more time or data than necessary.",
     evaluate: |context| evaluate(context).or_unknown(find_unknown(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
-    without_settings: Some(SettingsUse::new(
+    inputs.without_settings: Some(SettingsUse::new(
         "It finds a risky value of `maxmemory` or `repl-backlog-size`.",
     )),
     limits: &["backlog_write_seconds", "ignored_risky_settings"],

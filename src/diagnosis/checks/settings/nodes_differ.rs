@@ -20,8 +20,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.",
     evaluate: evaluate,
     sources: &[Source::Info("number_of_libraries")],
-    extra_query: Some(ExtraQuery::UserNames),
-    without_settings: Some(SettingsUse::new(
+    inputs.extra_query: Some(ExtraQuery::UserNames),
+    inputs.without_settings: Some(SettingsUse::new(
         "It finds nodes that differ in functions, modules, users or `maxclients`.",
     )),
 };

@@ -14,7 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Mixed versions: some commands work on some shards only, and a failover may break replication.",
     evaluate: evaluate,
     sources: &[Source::Info("redis_version")],
-    in_paste: Some((Reads::SeveralInfos, Clearing::Always)),
+    inputs.in_paste: Some((Reads::SeveralInfos, Clearing::Always)),
     metrics: &["node_info"],
 };
 

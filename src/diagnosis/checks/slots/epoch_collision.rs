@@ -12,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.",
     evaluate: evaluate,
     sources: &[Source::Gossip],
-    in_paste: Some((Reads::Rows, Clearing::Always)),
+    inputs.in_paste: Some((Reads::Rows, Clearing::Always)),
     metrics: &["node_config_epoch"],
 };
 

@@ -22,10 +22,10 @@ pub static CHECK: Check = check! {
     summary: "Different slot maps: some nodes redirect clients to the wrong owner.",
     evaluate: evaluate,
     explains: &["epoch_collision"],
-    in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),
-    needs_two_polls: true,
+    inputs.in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),
+    inputs.needs_two_polls: true,
     hurts_clients: true,
-    is_explained_by: Some(is_explained_by),
+    causes.is_explained_by: Some(is_explained_by),
     metrics: &["slot_maps"],
 };
 

@@ -23,7 +23,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
     evaluate: |context| find_repeated_gaps(context, MIN_GAPS, WINDOW),
     explains: &["slots_interrupted"],
-    symptom: Symptom::Slowness,
+    causes.symptom: Symptom::Slowness,
     metrics: &["slots_unserved_seconds_total"],
 };
 

@@ -10,7 +10,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Unbalanced slots: one primary owns many more slots than the others.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
-    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),
     limits: &["slots_imbalance_ratio"],
     metrics: &["node_slots_owned"],
 };

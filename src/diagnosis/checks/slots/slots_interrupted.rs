@@ -14,8 +14,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.",
     evaluate: evaluate,
     hurts_clients: true,
-    shares_steps_of: Some("slots_flapping"),
-    symptom: Symptom::Slowness,
+    steps.shares_steps_of: Some("slots_flapping"),
+    causes.symptom: Symptom::Slowness,
     metrics: &["slots_unserved_seconds_total"],
 };
 

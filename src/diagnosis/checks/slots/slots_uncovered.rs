@@ -42,14 +42,14 @@ pub static CHECK: Check = check! {
         "replica_orphaned",
         "ghost_nodes",
     ],
-    shares_steps_of: Some("slots_flapping"),
+    steps.shares_steps_of: Some("slots_flapping"),
     required_replies: RequiredReplies::Majority,
     // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
-    reports_dissolved_cluster: true,
-    in_paste: Some((Reads::AllSlots, Clearing::Always)),
-    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
-    is_explained_by: Some(is_explained_by),
-    reports_failed_nodes: true,
+    inputs.reports_dissolved_cluster: true,
+    inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    inputs.cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    causes.is_explained_by: Some(is_explained_by),
+    causes.reports_failed_nodes: true,
     metrics: &["slots_uncovered"],
 };
 

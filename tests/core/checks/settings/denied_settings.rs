@@ -43,7 +43,8 @@ fn list_lost_checks(cluster: &Cluster, node_timeout_seconds: Option<f64>) -> BTr
 
 #[test]
 fn table_and_command_name_exactly_the_checks_that_become_unknown() {
-    let uses = Vec::from_iter(CHECKS.iter().filter_map(|check| Some((check.code, check.without_settings?))));
+    let uses =
+        Vec::from_iter(CHECKS.iter().filter_map(|check| Some((check.code, check.inputs.without_settings?))));
     let always = uses
         .iter()
         .filter(|(_, row)| row.unknown_when == "Whenever it finds no problem.")

@@ -144,7 +144,7 @@ pub(super) fn assign_roles(
     for (check, finding) in findings {
         if check.is(&SLOTS_UNCOVERED) {
             roles.add_uncovered_shard(view, finding);
-        } else if check.ends_split_brain {
+        } else if check.steps.ends_split_brain {
             roles.copy(
                 finding,
                 &[

@@ -41,12 +41,12 @@ pub(super) fn describe_group<'a>(
         }
     };
     let (is_place, name) = (places.is_some(), places.map_or(count, |(name, _)| name));
-    let splits = findings.iter().filter(|(check, _)| check.ends_split_brain).count();
+    let splits = findings.iter().filter(|(check, _)| check.steps.ends_split_brain).count();
     let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
     let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
     let mut sentences = vec![match splits {
         1.. => format!("Split brain in {}: {gone}", format_count(splits, "shard")),
-        0 if carrier.restores_votes => format!("Quorum lost: {gone}"),
+        0 if carrier.steps.restores_votes => format!("Quorum lost: {gone}"),
         0 if uncovered.is_empty() => capitalize(&gone),
         0 => format!(
             "{}, and {} of the slots are uncovered",
@@ -57,7 +57,11 @@ pub(super) fn describe_group<'a>(
     if carrier.is(&NODE_UNREACHABLE) && !is_flagged {
         sentences.push(own.summary.trim_end_matches('.').to_owned());
     } else {
-        sentences.push(if carrier.restores_votes { describe_votes(view) } else { describe_failovers(away) });
+        sentences.push(if carrier.steps.restores_votes {
+            describe_votes(view)
+        } else {
+            describe_failovers(away)
+        });
         sentences.extend(
             (splits > 0)
                 .then(|| "The old primaries lose their last writes when the network heals".to_owned()),
