@@ -8,6 +8,7 @@
 mod causes;
 mod command_lines;
 mod effects;
+pub mod host_actions;
 mod placeholders;
 mod pods;
 mod procedures;

@@ -15,6 +15,7 @@ use std::path::Path;
 
 use crate::common::golden::golden;
 use crate::common::tools::run;
+use rce_diagnosis::advice::host_actions::ACTION_KINDS;
 use redis_cluster_exporter::cli::Cli;
 
 #[test]
@@ -32,6 +33,19 @@ fn generated_tables_are_up_to_date() {
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&path)).unwrap();
         golden(&path, &update(&text));
     }
+}
+
+#[test]
+fn table_of_actions_is_up_to_date() {
+    let rows = ACTION_KINDS
+        .iter()
+        .map(|it| [blocks::codes([it.name]), it.meaning.to_owned(), it.in_kubernetes.to_owned()]);
+    let table = blocks::table(["action", "what to do", "in Kubernetes"], rows);
+    let page = include_str!("../../src/diagnosis/advice/procedures.steps.md");
+    golden(
+        "src/diagnosis/advice/procedures.steps.md",
+        &blocks::replace_block(page, "## Actions on a host", &table),
+    );
 }
 
 #[test]

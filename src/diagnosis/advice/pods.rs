@@ -4,8 +4,8 @@
 use itertools::Itertools;
 
 use super::command_lines::{Command, REWRITE, Reader};
+use super::host_actions::ACTION_KINDS;
 use super::placeholders;
-use super::procedures::PROCEDURES_PAGE;
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Finding;
@@ -62,9 +62,9 @@ pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, re
 /// Replaces the host of a step by its pods, and by the way in which its action is done there.
 pub(super) fn name_pods(marked: &mut MarkedStep, view: &ClusterView) {
     let Some(action) = &marked.action else { return };
-    let Some(way) = find_way(action.name) else { return };
+    let Some(kind) = ACTION_KINDS.iter().find(|kind| kind.name == action.name) else { return };
     marked.step.commands.retain(|command| !command.line.is_empty());
-    let comment = format!("{}: {}", describe_place(action, view), way.replace('`', ""));
+    let comment = format!("{}: {}", describe_place(action, view), kind.in_kubernetes.replace('`', ""));
     marked.step.commands.push(ShellCommand { line: String::new(), comment });
 }
 
@@ -83,11 +83,4 @@ fn describe_place(action: &HostAction, view: &ClusterView) -> String {
         Err(_) if action.nodes.is_empty() => "in Kubernetes".to_owned(),
         Err(_) => "in Kubernetes, where kubectl get pods -o wide shows the addresses".to_owned(),
     }
-}
-
-/// The last column of the table of actions.
-fn find_way(action: &str) -> Option<&'static str> {
-    let start = format!("| `{action}` |");
-    let row = PROCEDURES_PAGE.lines().find_map(|line| line.strip_prefix(&start))?;
-    row.trim_end_matches(['|', ' ']).rsplit_once("| ").map(|(_, way)| way)
 }
