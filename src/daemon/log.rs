@@ -35,9 +35,8 @@ use crate::model::control_characters::escape_in_json;
 use crate::model::log_message;
 use crate::system_clock;
 
+/// How the names of all our crates begin that log.
 const CRATE: &str = "redis_cluster_exporter";
-/// How the names of the internal crates begin.
-const INTERNAL_CRATES: &str = "rce_";
 /// The HTTP/2 library. It logs a warning for every invalid frame, and with those a client could fill the log.
 const HTTP2_CRATE: &str = "h2";
 /// Name of the field in which `tracing` passes the text of a message.
@@ -96,7 +95,7 @@ pub fn log_panics() {
 /// Selects the messages of the exporter from `level` on, and those of other crates.
 fn select_messages(level: Level) -> Targets {
     let others = Targets::new().with_default(LevelFilter::WARN).with_target(HTTP2_CRATE, LevelFilter::ERROR);
-    others.with_target(CRATE, level).with_target(INTERNAL_CRATES, level)
+    others.with_target(CRATE, level)
 }
 
 /// Formats all messages. The format can change while the exporter runs.
@@ -149,7 +148,10 @@ impl LogLine {
             ],
         };
         let target = metadata.target();
-        if target.split("::").next() != Some(CRATE) && !target.starts_with(INTERNAL_CRATES) {
+        if !matches!(
+            target.split("::").next().and_then(|name| name.strip_prefix(CRATE)),
+            Some("" | "_polling" | "_daemon")
+        ) {
             line.fields.push(("target", Value::from(target)));
         }
         event.record(&mut line);
