@@ -91,7 +91,7 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
-    let [fragmentation, lag, coverage, gossip, availability] =
+    let [fragmentation, lag, coverage, not_covered, gossip, bandwidth, availability] =
         list_queries(include_str!("../../../docs/signals.md"))[..]
     else {
         panic!("each query of the page needs a test");
@@ -112,7 +112,9 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
     expect(lag, "< 1e5", 3);
     expect(coverage, "== 1", 1);
     expect(gossip, "> 0 < 1", 6);
+    expect(bandwidth, "> 0 < 6e5", 1);
     expect(availability, "== 1", 1);
+    expect(&format!("absent({not_covered})"), "== 1", 1);
 
     assert_eq!(cluster.cli(cluster.replica(0), &["CLIENT", "PAUSE", "600000", "WRITE"]), "OK");
     let leave_gaps = "for i = 1, 50000 do redis.call('SETRANGE', '{b}' .. i, 1200, 'x') end \
@@ -123,6 +125,7 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
 
     cluster.kill(cluster.replica(2));
     cluster.kill(cluster.primary(2));
+    expect(not_covered, ">= 0", 1);
     expect(coverage, "< 0.67", 1);
     expect(availability, "> 0 < 0.9", 1);
 }
