@@ -33,7 +33,7 @@ const OPEN_MIGRATIONS: &str = "open migrations";
 struct CheckRun {
     exit: Option<i32>,
     verdict: String,
-    /// Codes of firing checks, and [`MOVING`] if there are open migrations.
+    /// Codes of firing checks, and [`OPEN_MIGRATIONS`] if there are open migrations.
     reported: BTreeSet<String>,
 }
 
@@ -51,8 +51,8 @@ fn run_check(seed: &str) -> CheckRun {
     let findings = cluster["findings"].as_array().expect("findings");
     let codes = findings.iter().map(|one| one["check"].as_str().expect("a code").to_owned());
     let moving = check_output(&[seed]).1.contains("\nopen migrations:\n");
-    let snapshot = codes.chain(moving.then(|| OPEN_MIGRATIONS.to_owned())).collect();
-    CheckRun { exit, verdict: cluster["verdict"].as_str().expect("a verdict").to_owned(), reported: snapshot }
+    let reported = codes.chain(moving.then(|| OPEN_MIGRATIONS.to_owned())).collect();
+    CheckRun { exit, verdict: cluster["verdict"].as_str().expect("a verdict").to_owned(), reported }
 }
 
 /// The output of `redis-cli --cluster check`.
@@ -72,9 +72,9 @@ fn compare_with_redis_cli(table: &Results, what: &str, seed: &str) -> CheckRun {
     for line in theirs.lines().filter(|line| line.contains("[ERR]") || line.contains("[WARNING]")) {
         let known = EQUIVALENT.iter().find(|(words, _)| line.contains(words));
         let (_, codes) = known.unwrap_or_else(|| panic!("{what}: unknown message of redis-cli: {line}"));
-        let snapshot = || codes.iter().filter(|code| ours.reported.contains(**code));
-        assert!(snapshot().next().is_some(), "{what}: {line}\nours: {:?}", ours.reported);
-        same.extend(snapshot());
+        let reported = || codes.iter().filter(|code| ours.reported.contains(**code));
+        assert!(reported().next().is_some(), "{what}: {line}\nours: {:?}", ours.reported);
+        same.extend(reported());
     }
     let only: Vec<&str> =
         ours.reported.iter().map(|code| &**code).filter(|code| !same.contains(code)).collect();

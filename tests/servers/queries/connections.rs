@@ -60,7 +60,7 @@ async fn names_connection_with_first_request_only() {
     assert_eq!(
         first.len(),
         2 + 16,
-        "every command_id but the opt-in ones, one of them PING, and the mark: {first:?}"
+        "every command but the opt-in ones, one of them PING, and the mark: {first:?}"
     );
     client.query().await;
     assert_eq!(node.new_commands()[0], "PING");
