@@ -23,10 +23,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::CheckResult;
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::cluster_view::ClusterView;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::CheckResult;
 
 pub use alert::{Alert, AlertPlace};
 pub(crate) use ending::{Record, RecordQuery};

@@ -9,7 +9,3 @@ pub mod maintenance;
 pub mod paste;
 pub mod poll_result;
 pub mod unreachable_together;
-
-use rce_cluster::{commands, model, parse, shard};
-use rce_diagnosis::{advice, checks, operations};
-use rce_trackers as trackers;

@@ -28,15 +28,15 @@ use std::sync::Arc;
 use itertools::Itertools;
 
 use crate::history::History;
-use crate::model::cluster_view::{ClusterView, build_pasted_view};
-use crate::model::errors::CommandError;
-use crate::model::node_snapshot::NodeSnapshot;
 use crate::poll_result::{AnalysisSettings, PollResult, Snapshots, analyze_snapshots};
 use cluster_check::Report;
 use completeness::Completeness;
 use decidable::TableResults;
 use nodes::PastedNode;
 pub use parts::{Lines, ReplyKind, SkipReason, Skipped};
+use rce_cluster::model::cluster_view::{ClusterView, build_pasted_view};
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 use reader::Found;
 
 /// Maximum size of all texts together, in bytes: about 60 node tables of a cluster with 1000 nodes.

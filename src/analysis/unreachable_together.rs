@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::model::finding::CheckState;
-use crate::model::time::MonotonicTime;
 use crate::poll_result::PollResult;
+use rce_cluster::model::finding::CheckState;
+use rce_cluster::model::time::MonotonicTime;
 
 /// How many clusters must be unreachable at least. They must also be half of all.
 const MIN_CLUSTERS: usize = 3;

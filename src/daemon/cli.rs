@@ -12,7 +12,6 @@ use std::path::PathBuf;
 
 use clap::{Arg, Args, Command, CommandFactory, Parser};
 
-use crate::config::Sources;
 pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
 #[doc(hidden)]
@@ -20,6 +19,7 @@ pub use export::{ReceiverArguments, Scrape};
 pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;
+use rce_polling::config::Sources;
 pub use usage_error::hide_arguments;
 
 const PROGRAM: &str = "redis-cluster-exporter";
@@ -77,7 +77,7 @@ pub enum Subcommand {
     /// The exit code is 0 if the
     /// result is there, 1 if the operation was refused or has failed, and 3 if the cluster cannot be reached
     #[doc(hidden)]
-    Repair(crate::operations::arguments::Repair),
+    Repair(rce_diagnosis::operations::arguments::Repair),
     /// Write the files for a monitoring setup into a directory: alert rules, dashboards, the command that creates the ACL user,
     /// and configurations for the exporter, Prometheus and Alertmanager
     Export(Export),
@@ -343,7 +343,7 @@ mod tests {
         let name = "REDIS_CLUSTER_EXPORTER_WEB__LISTEN_ADDRESS".to_owned();
         let environment = BTreeMap::from([(name, "127.0.0.1:7".to_owned())]);
         let sources = Cli::try_parse_from(["x", "healthcheck"]).unwrap().sources(environment);
-        let web = crate::config::load(&sources).unwrap().web;
+        let web = rce_polling::config::load(&sources).unwrap().web;
         assert_eq!(web.listen, ["127.0.0.1:7".parse().unwrap()]);
     }
 

@@ -46,13 +46,13 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwap;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::exporter_metrics::ExporterMetrics;
-use crate::model::cluster_labels::ClusterLabels;
-use crate::poll_result::PollResult;
 pub use access_control::AccessControl;
 pub use connections::ConnectionLimits;
 pub use listen::{ListenError, listen};
 use metrics_endpoint::MetricsCache;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_polling::exporter_metrics::ExporterMetrics;
 pub use server::serve;
 use shared_body::SharedBody;
 

@@ -30,10 +30,10 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{Layer, Registry, reload};
 
-use crate::config::{Log, LogFormat};
-use crate::model::control_characters::escape_in_json;
-use crate::model::log_message;
-use crate::system_clock;
+use rce_cluster::model::control_characters::escape_in_json;
+use rce_cluster::model::log_message;
+use rce_polling::config::{Log, LogFormat};
+use rce_polling::system_clock;
 
 /// How the names of all our crates begin that log.
 const CRATE: &str = "redis_cluster_exporter";

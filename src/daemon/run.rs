@@ -34,14 +34,14 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 
-use crate::config::{self, Config, ConfigErrors, Sources};
-use crate::exporter_metrics::ExporterMetrics;
 use crate::http::{self, AccessControl, AppState, Clusters, NeedRestart};
 use crate::log::LogControl;
-use crate::model::log_message;
-use crate::system_clock::now;
 use crate::systemd::SystemdNotifier;
 use poll_loops::PollLoops;
+use rce_cluster::model::log_message;
+use rce_polling::config::{self, Config, ConfigErrors, Sources};
+use rce_polling::exporter_metrics::ExporterMetrics;
+use rce_polling::system_clock::now;
 use web_server::WebServer;
 
 /// The parts of the running exporter that a reload changes.

@@ -20,11 +20,11 @@ use futures_util::future::join_all;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use crate::config::Cluster;
-use crate::exporter_metrics::ClusterCounters;
-use crate::history::History;
-use crate::model::log_message;
 pub use file::{FileError, StateFile};
+use rce_analysis::history::History;
+use rce_cluster::model::log_message;
+use rce_polling::config::Cluster;
+use rce_polling::exporter_metrics::ClusterCounters;
 pub(crate) use saver::Saver;
 use worker::{Job, Loaded};
 

@@ -12,7 +12,7 @@ use sd_notify::NotifyState;
 use tokio::time::sleep;
 
 use crate::http::{Clusters, health};
-use crate::model::log_message;
+use rce_cluster::model::log_message;
 
 /// Longest time between two looks at the state of the poll loops.
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -22,8 +22,8 @@ mod templates;
 use pulldown_cmark::{Event, Parser};
 
 use crate::checks::CheckResult;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::Finding;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::Finding;
 
 pub use causes::{Causes, RootCause};
 pub use command_lines::{Reader, write_planned_repair};

@@ -5,6 +5,3 @@
 pub mod advice;
 pub mod checks;
 pub mod operations;
-
-use rce_cluster::{commands, model, parse, shard};
-use rce_trackers as trackers;

@@ -28,7 +28,7 @@ pub use operator_config::operator_config;
 pub use receivers::ReceiverChoice;
 pub use receivers::{EMAIL, OPSGENIE, Receivers};
 
-use crate::commands::{COMMANDS, CommandId};
+use rce_cluster::commands::{COMMANDS, CommandId};
 
 /// Formats a duration like Prometheus: `30s`, `1m30s`, `6h`.
 pub fn format_duration(duration: Duration) -> String {
@@ -78,7 +78,7 @@ fn format_acl_line(rules: &[&str]) -> String {
     )
 }
 
-/// Server versions, oldest first, with the values of [`crate::commands::Command::since`] whose commands they have.
+/// Server versions, oldest first, with the values of [`rce_cluster::commands::Command::since`] whose commands they have.
 pub const ACL_SERVERS: [(&str, &[&str]); 5] = [
     ("Redis 6.2", &[]),
     ("Redis 7.0", &["Redis 7.0, Valkey 7.2"]),

@@ -5,8 +5,3 @@
 pub mod generated;
 pub mod metrics;
 pub mod status;
-
-use rce_analysis::{alerts, incidents, maintenance, paste, poll_result};
-use rce_cluster::{commands, model, parse, shard};
-use rce_diagnosis::{advice, checks};
-use rce_trackers as trackers;

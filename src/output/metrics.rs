@@ -30,11 +30,11 @@ pub use family::{MetricKind, SampleValue};
 #[doc(hidden)]
 pub use series_set::SeriesSet;
 
-use crate::model::cluster_view::Member;
-use crate::model::info::Number;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::info::Number;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Prefix of every metric name, without the underscore that follows it.
 pub const PREFIX: &str = "rediscluster";

@@ -47,10 +47,10 @@ pub mod stop_answer {
 
 use std::sync::Arc;
 
-use crate::incidents::Incident;
-use crate::model::time::Now;
-use crate::poll_result::PollResult;
 use facts::verdict::{Verdict, compute_verdict};
+use rce_analysis::incidents::Incident;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::time::Now;
 
 /// A configured cluster with its newest poll result at the time of a request.
 #[derive(Clone, Copy, Debug)]

@@ -17,16 +17,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::bounded_read::{self, MIB};
-use crate::commands::{
-    ClassifiedReplies, CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat,
-};
-use crate::model::errors::ErrorCause;
-use crate::model::reply::Reply;
-use crate::model::slots::SLOT_COUNT;
-use crate::model::text_encoding::convert_to_utf8;
-use crate::model::time::MonotonicTime;
 pub use anonymise::Anonymiser;
 use meta::{ClientError, CommandTimes, Meta, time_from_millis};
+use rce_cluster::commands::{
+    ClassifiedReplies, CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat,
+};
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::model::text_encoding::convert_to_utf8;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Maximum size of a file. 64 MiB is `CLUSTER NODES` of about 400,000 nodes.
 const MAX_FILE_BYTES: u64 = 64 * MIB;

@@ -40,16 +40,16 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::checks::CheckSettings;
-use crate::model::address::{Address, Target};
-use crate::model::check_limits::{Expect, Limits};
-use crate::model::service::ServiceSettings;
-use crate::model::time::DEFAULT_POLL_INTERVAL;
-use crate::model::units;
 pub use annotated::{EXAMPLE, render_annotated};
 pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake, trim_line};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::service::ServiceSettings;
+use rce_cluster::model::time::DEFAULT_POLL_INTERVAL;
+use rce_cluster::model::units;
+use rce_diagnosis::checks::CheckSettings;
 pub use redis_exporter::convert_redis_exporter;
 pub use selection::load_selected;
 pub use sharding::ExporterShard;

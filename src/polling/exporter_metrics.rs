@@ -14,9 +14,9 @@ use prometheus_client::collector::Collector;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
-use crate::metrics::{ExpositionFormat, SeriesSet};
-use crate::model::errors::QueryError;
-use crate::model::time::{MonotonicTime, WallClock};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::time::{MonotonicTime, WallClock};
+use rce_output::metrics::{ExpositionFormat, SeriesSet};
 pub use released::OpenConnection;
 
 /// The exporter's metrics about itself.

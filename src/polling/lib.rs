@@ -13,9 +13,3 @@ pub mod poll;
 pub mod query;
 pub mod schedule;
 pub mod system_clock;
-
-use rce_analysis::{alerts, history, incidents, poll_result};
-use rce_cluster::{commands, model, parse};
-use rce_diagnosis::checks;
-use rce_output::metrics;
-use rce_trackers as trackers;

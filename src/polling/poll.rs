@@ -40,15 +40,9 @@ use std::time::Instant;
 
 use tokio::time::{MissedTickBehavior, interval_at};
 
-use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::config::{Cluster, Poll};
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
-use crate::history::History;
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::cluster_view::tls_options::TlsOptions;
-use crate::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
 use crate::query::{Connector, find_hidden_lack_of_files};
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
@@ -67,6 +61,12 @@ pub use other_clusters::OtherClusters;
 use own_pauses::record_own_pauses;
 use pings::Pinger;
 use problem_log::ProblemLog;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
+use rce_cluster::commands::{ClassifiedReplies, CommandId, Replies};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::tls_options::TlsOptions;
 use redirected_clients::ClientListReader;
 use seeds::Seeds;
 pub use settings::analysis_settings;

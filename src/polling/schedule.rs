@@ -1,5 +1,5 @@
 //! Decides what each node is queried for, and when. How often a command is sent stands in its row of
-//! [`COMMANDS`](crate::commands::COMMANDS); [`QueryOptions::is_due`] answers whether it is sent to a node now.
+//! [`COMMANDS`](rce_cluster::commands::COMMANDS); [`QueryOptions::is_due`] answers whether it is sent to a node now.
 //!
 //! Slow commands go to all nodes in the same poll, because checks compare their replies. The two whose replies grow with the
 //! cluster are spread over the polls, node by node: see `cluster_links` and `node_tables`.
@@ -13,20 +13,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::checks::{CHECKS, ExtraQuery};
-use crate::commands::{CommandId, Frequency, Need};
 use crate::config::{Cluster, Poll};
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::errors::QueryError;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::reply::Reply;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
 use cluster_links::LastQuery;
 use command_stats::CommandStatsSchedule;
 pub(crate) use node_tables::TableChanges;
 use node_tables::{TableDue, is_large_cluster};
+use rce_cluster::commands::{CommandId, Frequency, Need};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CHECKS, ExtraQuery};
 
 /// Time until an optional command is sent again that the ACL denies. It is long because the server logs every refusal.
 pub(crate) const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);

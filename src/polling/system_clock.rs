@@ -1,4 +1,4 @@
-//! Reads the system's clocks. [`crate::model::time`] explains why there are two.
+//! Reads the system's clocks. [`rce_cluster::model::time`] explains why there are two.
 
 #![allow(clippy::disallowed_methods, reason = "the only module that reads the wall clock")]
 
@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
 
-use crate::model::time::{MonotonicTime, Now, WallClock, WallTime};
+use rce_cluster::model::time::{MonotonicTime, Now, WallClock, WallTime};
 
 /// A clock that also runs while the machine is suspended, so that results from before are stale afterwards. If a hypervisor
 /// pauses the whole virtual machine, all of its clocks stop, and the last result appears fresh until the next poll.

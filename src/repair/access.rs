@@ -12,22 +12,22 @@ use secrecy::SecretString;
 
 use super::error::{RepairError, Result};
 use super::terminal::read_password_line;
-use crate::commands::CommandId;
-use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
-use crate::dns::Resolver;
-use crate::history::History;
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::errors::QueryError;
-use crate::model::formats::join_first;
-use crate::model::server_version::Feature;
-use crate::operations::arguments::Repair;
-use crate::operations::decision::Refusal;
-use crate::operations::nodes::{find_node, is_host_name, is_id, parse_target};
-use crate::poll::{Poller, PollerContext};
-use crate::query::Connector;
-use crate::run::known_names::fetch_names;
-use crate::run::output::print_error;
+use rce_analysis::history::History;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::server_version::Feature;
+use rce_daemon::run::known_names::fetch_names;
+use rce_daemon::run::output::print_error;
+use rce_diagnosis::operations::arguments::Repair;
+use rce_diagnosis::operations::decision::Refusal;
+use rce_diagnosis::operations::nodes::{find_node, is_host_name, is_id, parse_target};
+use rce_polling::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
+use rce_polling::dns::Resolver;
+use rce_polling::poll::{Poller, PollerContext};
+use rce_polling::query::Connector;
 
 /// How long a connection and its TLS handshake may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -13,15 +13,15 @@ use tokio::time::timeout;
 
 use super::error::{RepairError, Result};
 use super::pipeline::{Pipeline, name_command};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::ClusterNodes;
-use crate::model::error_codes::NOPERM;
-use crate::model::errors::QueryError;
-use crate::model::formats::format_bytes;
-use crate::model::info::Info;
-use crate::model::reply::{DecodeError, Reply, ReplyDecoder};
-use crate::parse::parse_single_table;
-use crate::query::{ByteStream, Connector};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::ClusterNodes;
+use rce_cluster::model::error_codes::NOPERM;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::reply::{DecodeError, Reply, ReplyDecoder};
+use rce_cluster::parse::parse_single_table;
+use rce_polling::query::{ByteStream, Connector};
 
 /// How long a server may be silent, unless [`Connection::patience`] is changed.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);

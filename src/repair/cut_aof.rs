@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use super::error::{RepairError, Result};
 use super::key_file::resp_reader::{ReadError, RespReader};
 use super::terminal::{Progress, Terminal};
-use crate::model::formats::format_bytes;
-use crate::model::plural::format_count;
-use crate::operations::arguments::CutAof;
-use crate::operations::decision::Announcement;
+use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::plural::format_count;
+use rce_diagnosis::operations::arguments::CutAof;
+use rce_diagnosis::operations::decision::Announcement;
 
 /// The line that stands where a file was cut, so that a second run cuts no more. Servers skip such annotations.
 const MARK: &[u8] = b"#cut by redis-cluster-exporter\r\n";

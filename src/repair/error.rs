@@ -1,9 +1,9 @@
 //! Why an operation ends without its result, and the exit code for that.
 
-use crate::model::address::Target;
-use crate::model::errors::QueryError;
-use crate::operations::decision::Refusal;
-use crate::run::exit_code::{FAILED, INVALID, UNKNOWN};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::errors::QueryError;
+use rce_daemon::run::exit_code::{FAILED, INVALID, UNKNOWN};
+use rce_diagnosis::operations::decision::Refusal;
 
 /// The result of an operation, or of a part of one.
 pub(super) type Result<T> = std::result::Result<T, RepairError>;

@@ -3,15 +3,15 @@
 use super::connection::Connection;
 use super::error::{RepairError, Result};
 use super::session::Session;
-use crate::model::address::Target;
-use crate::model::shell_quote::quote_for_shell;
-use crate::operations::arguments::{Hold, Release};
-use crate::operations::decision::Announcement;
-use crate::operations::holds::{
+use rce_cluster::model::address::Target;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_diagnosis::operations::arguments::{Hold, Release};
+use rce_diagnosis::operations::decision::Announcement;
+use rce_diagnosis::operations::holds::{
     SyncSettings, announce_change, check_release, check_unseen_replicas, describe_endangered_replica,
     find_useless_hold,
 };
-use crate::operations::server_state::Reliance;
+use rce_diagnosis::operations::server_state::Reliance;
 
 pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<()> {
     let mut server = session.wait_for_named_server(&arguments.node, false).await?;

@@ -42,18 +42,12 @@ use itertools::Itertools;
 use secrecy::SecretString;
 use tokio::signal::unix::{SignalKind, signal};
 
-use rce_analysis::{history, maintenance};
-use rce_cluster::{commands, model, parse, shard};
-use rce_daemon::{run, storage};
-use rce_diagnosis::operations;
-use rce_polling::{config, dns, poll, query, system_clock};
-
-use crate::config::Sources;
-use crate::operations::arguments::{Operation, Repair, Save};
-use crate::operations::managed::check_command;
-use crate::run::exit_code::FAILED;
 use access::Access;
 use error::{RepairError, Result};
+use rce_daemon::run::exit_code::FAILED;
+use rce_diagnosis::operations::arguments::{Operation, Repair, Save};
+use rce_diagnosis::operations::managed::check_command;
+use rce_polling::config::Sources;
 use session::{Session, SharedRun};
 use terminal::Terminal;
 

@@ -12,18 +12,18 @@ use super::keys::restorer::Restorer;
 use super::keys::scanner::{KeyScanner, call_for_keys};
 use super::restore;
 use super::session::Session;
-use crate::model::cluster_nodes::{ClusterNodes, NodeId};
-use crate::model::cluster_view::ClusterView;
-use crate::model::formats::format_keys;
-use crate::model::info::Info;
-use crate::model::slots::SlotSet;
-use crate::operations::arguments::MoveOrphans;
-use crate::operations::decision::Announcement;
-use crate::operations::key_access::{find_abandoned_imports, find_owners};
-use crate::operations::origin::Origin;
-use crate::operations::routes::{Route, Routes};
-use crate::operations::server_state::Reliance;
-use crate::shard::is_serving;
+use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::is_serving;
+use rce_diagnosis::operations::arguments::MoveOrphans;
+use rce_diagnosis::operations::decision::Announcement;
+use rce_diagnosis::operations::key_access::{find_abandoned_imports, find_owners};
+use rce_diagnosis::operations::origin::Origin;
+use rce_diagnosis::operations::routes::{Route, Routes};
+use rce_diagnosis::operations::server_state::Reliance;
 
 /// The orphaned keys of a node, before anything moves.
 struct Orphans {

@@ -10,21 +10,21 @@ use std::time::Duration;
 use super::error::{RepairError, Result};
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::format_keys;
-use crate::model::formats::join_first;
-use crate::model::shell_quote::quote_for_shell;
-use crate::operations::arguments::{Operation, Rejoin};
-use crate::operations::decision::{Announcement, Refusal};
-use crate::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
-use crate::operations::nodes::find_target;
-use crate::operations::rejoin::{
+use files::Files;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_diagnosis::operations::arguments::{Operation, Rejoin};
+use rce_diagnosis::operations::decision::{Announcement, Refusal};
+use rce_diagnosis::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
+use rce_diagnosis::operations::nodes::find_target;
+use rce_diagnosis::operations::rejoin::{
     describe_membership, describe_missed_hold, have_requested_full_syncs, is_outdated_primary,
     list_endangered_nodes, list_possible_holders, needs_replicas_to_write,
 };
-use files::Files;
 
 /// How long a replica takes to call its primary. It tries once a second.
 const REQUEST_WAIT: Duration = Duration::from_secs(3);

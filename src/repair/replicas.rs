@@ -6,10 +6,10 @@ use super::connection::Connection;
 use super::error::{RepairError, Result};
 use super::pipeline::Pipeline;
 use super::session::{NODE_WAIT, Session};
-use crate::model::address::{Address, Target};
-use crate::model::formats::{format_seconds, join_first};
-use crate::model::info::{Info, sub_value};
-use crate::operations::decision::OVERRIDE;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::formats::{format_seconds, join_first};
+use rce_cluster::model::info::{Info, sub_value};
+use rce_diagnosis::operations::decision::OVERRIDE;
 
 /// The pause between two looks at the offsets doubles up to this length.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);

@@ -15,22 +15,22 @@ use super::key_file::file_reader::{Contents, KeyReader};
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::formats::format_keys;
-use crate::model::formats::format_seconds;
-use crate::model::reply::Reply;
-use crate::model::slots::SlotSet;
-use crate::operations::arguments::Restore;
-use crate::operations::decision::Announcement;
-use crate::operations::key_access::{BATCH_BYTES, list_databases};
-use crate::operations::nodes::parse_target;
-use crate::operations::routes::{compute_slot, list_owners_awaiting_coverage};
-use crate::operations::server_state::{Reliance, count_keys};
-use crate::operations::topology::set::FULL_COVERAGE;
-use crate::system_clock::wall_time;
 use if_lost::find_reason_to_skip;
 use merge::{describe_merge, find_foreign_origin};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::formats::format_seconds;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::arguments::Restore;
+use rce_diagnosis::operations::decision::Announcement;
+use rce_diagnosis::operations::key_access::{BATCH_BYTES, list_databases};
+use rce_diagnosis::operations::nodes::parse_target;
+use rce_diagnosis::operations::routes::{compute_slot, list_owners_awaiting_coverage};
+use rce_diagnosis::operations::server_state::{Reliance, count_keys};
+use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
+use rce_polling::system_clock::wall_time;
 
 /// Where the keys come from.
 enum Source<'a> {

@@ -12,13 +12,13 @@ use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots};
 use super::keys::scanner::KeyScanner;
 use super::session::Session;
 use super::terminal::Progress;
-use crate::model::address::Target;
-use crate::model::formats::format_keys;
-use crate::model::info::Info;
-use crate::model::slots::SlotSet;
-use crate::operations::decision::Announcement;
-use crate::operations::key_access::{find_importing_slots, find_readable_slots};
-use crate::operations::server_state::{Reliance, count_keys};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::decision::Announcement;
+use rce_diagnosis::operations::key_access::{find_importing_slots, find_readable_slots};
+use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 
 /// What a person can do if DUMP cannot read all keys.
 const USE_BGSAVE: &str = "`repair save` without a file lets the node save all keys on its own disk.";

@@ -7,13 +7,13 @@ use super::connection::Connection;
 use super::error::{RepairError, Result};
 use super::session::{PAUSE, Session, read_state};
 use super::terminal::Progress;
-use crate::model::address::Target;
-use crate::model::formats::format_keys;
-use crate::model::info::Info;
-use crate::operations::arguments::Save;
-use crate::operations::decision::Announcement;
-use crate::operations::server_state::{Reliance, ServerState, count_keys};
-use crate::shard::find_key_shortage;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::info::Info;
+use rce_cluster::shard::find_key_shortage;
+use rce_diagnosis::operations::arguments::Save;
+use rce_diagnosis::operations::decision::Announcement;
+use rce_diagnosis::operations::server_state::{Reliance, ServerState, count_keys};
 
 /// How long a child process of the server may report no further keys.
 const STALL_LIMIT: Duration = Duration::from_secs(60);

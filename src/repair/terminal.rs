@@ -9,11 +9,11 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use secrecy::SecretString;
 
 use super::error::{RepairError, Result};
-use crate::model::control_characters::replace_in_lines;
-use crate::model::formats::format_seconds;
-use crate::operations::arguments::{Operation, Repair};
-use crate::operations::decision::Refusal;
-use crate::run::output::print_error;
+use rce_cluster::model::control_characters::replace_in_lines;
+use rce_cluster::model::formats::format_seconds;
+use rce_daemon::run::output::print_error;
+use rce_diagnosis::operations::arguments::{Operation, Repair};
+use rce_diagnosis::operations::decision::Refusal;
 
 /// Time between two lines about the progress of long work.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);

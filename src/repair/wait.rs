@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use super::error::{RepairError, Result};
 use super::session::Session;
-use crate::maintenance::restart_plan::limit_restart;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::format_keys;
-use crate::operations::arguments::Wait;
-use crate::operations::nodes::find_node;
-use crate::operations::restarts::{can_appear, find_restarted};
-use crate::operations::server_state::Reliance;
-use crate::shard::is_loss;
+use rce_analysis::maintenance::restart_plan::limit_restart;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::shard::is_loss;
+use rce_diagnosis::operations::arguments::Wait;
+use rce_diagnosis::operations::nodes::find_node;
+use rce_diagnosis::operations::restarts::{can_appear, find_restarted};
+use rce_diagnosis::operations::server_state::Reliance;
 
 /// Time between two polls. The wait can take minutes, and each poll connects to all nodes.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -1,7 +1,7 @@
 //! The counters that show what a node sends over the cluster bus.
 
 use crate::counters::Span;
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// Bytes of a request that is neither a write nor `PUBLISH`, on average and at most.
 const MAX_REQUEST_BYTES: f64 = 10_000.0;

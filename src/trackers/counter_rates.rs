@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::bus_counters::{BusCounts, BusRates};
 use super::counters::{Readings, Window};
 use super::{MIN_RATE_WINDOW, RATE_WINDOW};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 
 /// The readings of a minute, five seconds apart.
 const WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: RATE_WINDOW / 12.0 };

@@ -35,16 +35,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use rce_cluster::{commands, model, parse, shard};
-
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::event_log::Event;
-use crate::model::migration::MigrationStatus;
-use crate::model::time::MonotonicTime;
-use crate::parse::blocked_clients::{BlockedClients, ListFailure};
-use crate::parse::slow_log::SlowLog;
 use addresses::HostNameTracker;
 use connections::NewConnectionTracker;
 use counter_rates::CounterRateTracker;
@@ -60,6 +50,14 @@ use memory::{DefragmentationTracker, FullestSlotTracker, HitRateTracker};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::{NodeStateTracker, WorkFacts};
 use previous_poll::{LastReplies, PreviousPoll};
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::migration::MigrationStatus;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::parse::slow_log::SlowLog;
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
 use restarts::RestartTracker;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use super::RATE_WINDOW;
 use super::counters::{Process, Span, measure_growth};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::replying_node::Node;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::replying_node::Node;
 
 /// The last replies of the nodes that did not reply in the last poll, each with whether that was the only poll that it missed.
 #[derive(Clone, Debug, Default)]

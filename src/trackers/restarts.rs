@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::Event;
-use crate::model::event_log::restart::Restart;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::event_log::restart::Restart;
 use watched_process::WatchedProcess;
 
 /// How long a restart is kept, in seconds: as long as a failover.

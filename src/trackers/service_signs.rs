@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::counter_rates::CounterRates;
 use super::load::NodeLoad;
 use super::requests::WritePauses;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, ServiceSigns};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, ServiceSigns};
 
 /// Returns the signs of each member, by its index, which is also that of `loads`. A PING may take `max_response` seconds.
 pub(super) fn complete_signs(

@@ -17,17 +17,17 @@ use super::node_states::{NodeStates, StateFailure};
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
-use crate::model::address::Target;
-use crate::model::clock_offset::ClockOffset;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ServiceSigns;
-use crate::model::event_log::restart::Restart;
-use crate::model::event_log::stall::Stall;
-use crate::model::event_log::{EventLog, NodeChange};
-use crate::model::migration::{MigrationStatus, OpenMigration};
-use crate::model::persistence::Persistence;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::clock_offset::ClockOffset;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ServiceSigns;
+use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::event_log::{EventLog, NodeChange};
+use rce_cluster::model::migration::{MigrationStatus, OpenMigration};
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// What earlier polls of a cluster contribute to the results of the current one.
 #[derive(Clone, Debug, Default)]

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::text_format::Message;
-use crate::checks::Check;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Finding, Severity};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{Finding, Severity};
+use rce_diagnosis::checks::Check;
 
 /// The state of one alert. There is none while the problem has not lasted for long enough, and while the result is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::lasting::MAX_GAP;
-use crate::checks::{CheckResult, RequiredReplies};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, Finding, Subject};
-use crate::model::grouping::group_by;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, Finding, Subject};
+use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CheckResult, RequiredReplies};
 
 /// What the checks found about each node in the last poll in which it replied.
 #[derive(Clone, Debug, Default)]

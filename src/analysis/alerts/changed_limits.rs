@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::checks::Check;
-use crate::model::check_limits::{Expect, Limits};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::Check;
 
 /// How long a finding can outlast the change of its limit, because trackers have used the earlier value.
 const MAX_DELAY: Duration = Duration::from_secs(30);

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{CheckResult, Symptom};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Change, ChangeUnit, CheckState, EvidenceValue, Finding};
-use crate::model::grouping::group_by;
-use crate::model::time::MonotonicTime;
-use crate::trackers::rises::{Family, Rise, RiseTracker, SAME_TIME, Signal};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Change, ChangeUnit, CheckState, EvidenceValue, Finding};
+use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CheckResult, Symptom};
+use rce_trackers::rises::{Family, Rise, RiseTracker, SAME_TIME, Signal};
 
 const MAX_CHANGES: usize = 3;
 /// The share of the time that a command must take, and the bytes per second that a node must transfer, to slow anything down.
@@ -24,7 +24,7 @@ const OTHER_EVENT: f64 = 120.0;
 /// The changes of the open findings, by check and subject.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FindingChanges {
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     open: BTreeMap<(Cow<'static, str>, String), Observation>,
 }
 

@@ -7,11 +7,11 @@ use super::alert::Alert;
 use super::changed_limits::ChangedLimits;
 use super::ending::{Problem, Record, RecordQuery, describe_open};
 use super::text_format::{Parts, split_first_sentence};
-use crate::advice::{Causes, Step};
-use crate::checks::CheckResult;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{EvidenceValue, Finding, Placeholder};
-use crate::model::time::WallTime;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
+use rce_cluster::model::time::WallTime;
+use rce_diagnosis::advice::{Causes, Step};
+use rce_diagnosis::checks::CheckResult;
 
 /// Ends the part before the steps if a node is missing. The last resort is in no notification: it is a decision.
 const LAST_RESORT: &str = " If a node is gone permanently, see the last resort on the status page.";

@@ -22,11 +22,11 @@ use super::text::AlertText;
 use super::text_format::Message;
 use super::text_limit::limit_texts;
 use super::time_after_end::time_after_end;
-use crate::checks::{CHECKS, Check, CheckResult, find_check};
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, Finding, Planning, Severity};
-use crate::model::time::MonotonicTime;
-use crate::trackers::SHORT_ABSENCE;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, Finding, Planning, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CHECKS, Check, CheckResult, find_check};
+use rce_trackers::SHORT_ABSENCE;
 
 /// When a P1 becomes due, it does for all shards that had the problem within this time, so that there is one notification.
 const RECENT: Duration = Duration::from_secs(30);
@@ -69,10 +69,10 @@ struct CheckAlerts {
     was_unknown: bool,
     /// When there was a problem in any place.
     anywhere: ProblemTimes,
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     problems: BTreeMap<AlertPlace, ProblemTimes>,
     /// The alerts that are due. With another severity it is another series, so the old one must be reported as ended.
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     due: BTreeMap<(Severity, AlertPlace), DueAlert>,
     /// The alerts that have ended lately.
     #[serde(skip)]

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::changed_limits::ChangedLimits;
-use crate::advice::Causes;
-use crate::checks::{Check, CheckResult};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Finding, NodeGroup, Severity, Subject};
-use crate::model::formats::join_first;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{Finding, NodeGroup, Severity, Subject};
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::advice::Causes;
+use rce_diagnosis::checks::{Check, CheckResult};
 
 /// Begins the text if the replies show the end, and if they do not. The templates of older versions rely on both.
 const ENDED: &str = "Ended at ";

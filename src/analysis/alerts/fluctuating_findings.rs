@@ -16,10 +16,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::alert::Alert;
-use crate::checks::{CheckResult, POLL_JITTER};
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, Finding, Fluctuation, Severity};
-use crate::model::time::{DEFAULT_POLL_INTERVAL, MonotonicTime};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, Finding, Fluctuation, Severity};
+use rce_cluster::model::time::{DEFAULT_POLL_INTERVAL, MonotonicTime};
+use rce_diagnosis::checks::{CheckResult, POLL_JITTER};
 
 /// How long a problem is remembered after the last poll that has shown it.
 const RETURN_TIME: Duration = Duration::from_secs(60);

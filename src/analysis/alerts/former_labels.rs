@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::alert::Alert;
 use super::due_alerts::REPORTED_AFTER_END;
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::time::MonotonicTime;
 
 /// An alert that has ended under these labels.
 #[derive(Clone, Debug)]

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, CheckResult, POLL_JITTER};
-use crate::model::finding::Severity;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{Check, CheckResult, POLL_JITTER};
 
 /// How long a P1 problem with interruptions must have been there in [`PAGE_WINDOW`].
 const PAGE_TOTAL: Duration = Duration::from_secs(180);

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{CheckResult, find_check};
-use crate::model::event_log::{CloseReason, Event};
-use crate::model::finding::{CheckState, Severity, Subject};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::event_log::{CloseReason, Event};
+use rce_cluster::model::finding::{CheckState, Severity, Subject};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CheckResult, find_check};
 
 /// Polls that checks need after a start until they find all that they found before.
 const POLLS_TO_CONFIRM: u32 = 3;
@@ -24,7 +24,7 @@ struct OpenFinding {
 /// The findings of the last poll, by check and subject.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FindingTracker {
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     open: BTreeMap<(Cow<'static, str>, String), OpenFinding>,
     /// Polls for which a stored finding stays open without being seen.
     #[serde(skip)]

@@ -9,10 +9,10 @@ use std::time::Duration;
 use super::description::{Description, TextSources};
 use super::text::{MAX_AGE, MIN_TIME};
 use super::text_format::{Message, Parts, split_first_sentence};
-use crate::advice::Step;
-use crate::checks::CheckResult;
-use crate::model::finding::{Finding, Severity};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::advice::Step;
+use rce_diagnosis::checks::CheckResult;
 
 /// For how long the text of a new problem follows its quantities. They are at their limits when it begins.
 const NEW_FOR: Duration = Duration::from_secs(600);

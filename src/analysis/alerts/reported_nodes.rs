@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::CheckResult;
-use crate::model::finding::Finding;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::finding::Finding;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::CheckResult;
 
 /// The failed nodes of one cluster, by their labels.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::description::{Description, TextSources};
 use super::ending::Problem;
 use super::text_format::{Message, Parts};
-use crate::model::finding::Severity;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Shortest time between two changes of a text while its problem lasts.
 pub(super) const MIN_TIME: Duration = Duration::from_secs(60);

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 
-use crate::advice::{self, Step};
-use crate::model::control_characters::replace_control_characters;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_diagnosis::advice::{self, Step};
 
 /// Maximum length of each label, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
 /// and the limit of Azure's is 1023.
@@ -208,7 +208,7 @@ fn shorten(summary: &str, limit: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::advice::ShellCommand;
+    use rce_diagnosis::advice::ShellCommand;
 
     fn step(line: &str) -> Step {
         Step {

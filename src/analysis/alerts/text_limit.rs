@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::alert::Alert;
-use crate::checks::find_check;
-use crate::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::find_check;
 
 /// Maximum number of alerts of a cluster that have a text.
 const MAX_TEXTS: usize = 100;

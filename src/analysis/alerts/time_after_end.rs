@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::checks::{Check, find_check};
+use rce_diagnosis::checks::{Check, find_check};
 
 /// How long every alert stays due after its problem: one scrape a minute sees it, and a problem that returns notifies once.
 const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
@@ -25,7 +25,7 @@ pub(super) fn time_after_end(check: &Check) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::CHECKS;
+    use rce_diagnosis::checks::CHECKS;
 
     #[test]
     fn causes_stay_due_for_longer_than_what_they_explain() {

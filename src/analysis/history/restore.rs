@@ -14,11 +14,11 @@ use std::time::Duration;
 use super::History;
 use super::state_file::SavedState;
 use super::stored_events::{restore_events, store_events};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, is_same_cluster};
-use crate::model::time::MonotonicTime;
-use crate::trackers::SHORT_ABSENCE;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, is_same_cluster};
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::SHORT_ABSENCE;
 
 /// Age above which only the events of a state are used.
 const MAX_AGE: Duration = Duration::from_secs(86_400);

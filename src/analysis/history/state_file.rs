@@ -15,12 +15,12 @@ use serde_json::value::RawValue;
 use super::stored_events::{AddedEvents, StoredEvents};
 use crate::alerts::Alerts;
 use crate::incidents::Incidents;
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::model::stored::shift_times;
-use crate::model::time::{MonotonicTime, WallClock, WallTime};
-use crate::trackers::Trackers;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::stored::shift_times;
+use rce_cluster::model::time::{MonotonicTime, WallClock, WallTime};
+use rce_trackers::Trackers;
 
 /// The version of the format that this program writes.
 const VERSION: u64 = 1;

@@ -8,16 +8,16 @@ use std::sync::Arc;
 use itertools::{Either, Itertools};
 use serde::{Deserialize, Serialize};
 
-use crate::checks::find_check;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::event_log::flush_command::FlushCommand;
-use crate::model::event_log::mass_eviction::MassEviction;
-use crate::model::event_log::restart::Restart;
-use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::event_log::stall::Stall;
-use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange};
-use crate::model::finding::{Severity, Subject};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::event_log::flush_command::FlushCommand;
+use rce_cluster::model::event_log::mass_eviction::MassEviction;
+use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::event_log::setting_event::SettingEvent;
+use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange};
+use rce_cluster::model::finding::{Severity, Subject};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::find_check;
 
 /// The events with their times, oldest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::time::MonotonicTime;
-use crate::trackers::MAX_POLL_INTERVALS;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::MAX_POLL_INTERVALS;
 
 const MAX_POINTS: usize = 120;
 

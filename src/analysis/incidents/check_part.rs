@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::harm::Period;
 use super::{PollFacts, UrgentFinding};
 use crate::alerts::AlertPlace;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::Severity;
-use crate::model::plural::format_count;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Age from which the findings of a check no longer keep an incident open for those of other checks.
 const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);

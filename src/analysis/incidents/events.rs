@@ -4,9 +4,9 @@ use super::PollFacts;
 use super::incident::{Incident, MAX_CHANGES, MAX_EVENTS};
 use super::samples::LOOKBACK;
 use super::timeline::{Entry, shorten};
-use crate::model::cluster_view::Member;
-use crate::model::event_log::TopologyChange;
-use crate::trackers::migrations::Reshard;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::event_log::TopologyChange;
+use rce_trackers::migrations::Reshard;
 
 impl Incident {
     /// Copies the events that it lacks from the log. A reshard is one line, however many polls have shown that slots moved.

@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::UrgentFinding;
 use super::timeline::shorten;
-use crate::advice::{self, EffectKind, MarkedStep, StepEffect};
-use crate::model::control_characters::replace_control_characters;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::advice::{self, EffectKind, MarkedStep, StepEffect};
 
 /// Bytes of the commands of one step.
 const MAX_COMMAND_BYTES: usize = 10_000;

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use super::follow_up::FollowUp;
 use super::{PollFacts, UrgentFinding};
-use crate::advice::{Causes, EffectKind};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::time::MonotonicTime;
-use crate::shard;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard;
+use rce_diagnosis::advice::{Causes, EffectKind};
 
 /// Number of steps in a record, and of the findings whose steps are read in one poll.
 const MAX_STEPS: usize = 12;

@@ -9,10 +9,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::request_sum::RequestSum;
-use crate::model::client_failures::{ClientFailures, Limited};
-use crate::model::time::MonotonicTime;
-use crate::trackers::MAX_POLL_INTERVALS;
-use crate::trackers::requests::{compute_deviation, has_changed};
+use rce_cluster::model::client_failures::{ClientFailures, Limited};
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::MAX_POLL_INTERVALS;
+use rce_trackers::requests::{compute_deviation, has_changed};
 
 /// The longest time without samples for which the rates before and after it stand.
 const MAX_BRIDGED: Duration = Duration::from_secs(120);

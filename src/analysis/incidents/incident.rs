@@ -13,10 +13,10 @@ use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::total_outage::TotalOutage;
 use super::{PollFacts, UrgentFinding};
-use crate::model::client_failures::ClientFailures;
-use crate::model::finding::{Change, Severity};
-use crate::model::time::MonotonicTime;
-use crate::trackers::MAX_POLL_INTERVALS;
+use rce_cluster::model::client_failures::ClientFailures;
+use rce_cluster::model::finding::{Change, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::MAX_POLL_INTERVALS;
 
 /// How long after its last finding a new one belongs to an incident: with an alert, and without.
 const RELAPSE: Duration = Duration::from_secs(300);

@@ -9,10 +9,10 @@ use super::incident::{Incident, MAX_EVENTS};
 use super::timeline::Entry;
 use super::{PollFacts, UrgentFinding};
 use crate::alerts::RecordQuery;
-use crate::checks::{Check, CheckResult, find_check};
-use crate::model::cluster_view::Member;
-use crate::model::finding::Severity;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{Check, CheckResult, find_check};
 
 /// The longest time between two events that count as one moment. Checks notice the same fault after different times.
 const SAME_TIME: Duration = Duration::from_secs(45);

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::client_failures::{FailedRequests, Limited};
+use rce_cluster::model::client_failures::{FailedRequests, Limited};
 
 /// Share by which a stated number of requests may be wrong.
 const MAX_ERROR: f64 = 0.2;

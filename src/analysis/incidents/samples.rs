@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::client_failures::ClientFailures;
-use crate::model::time::MonotonicTime;
-use crate::trackers::slots::MAX_GAP_AGE;
+use rce_cluster::model::client_failures::ClientFailures;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::slots::MAX_GAP_AGE;
 
 /// How long a finding may follow the first failure. It covers the node timeout, and the window in which errors are judged.
 pub(super) const LOOKBACK: Duration = Duration::from_secs(45);

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use super::PollFacts;
 use super::total_outage::TotalOutage;
-use crate::model::client_failures::{ClientFailures, Outage};
-use crate::model::gap_reason::{ByReason, GapReason};
-use crate::model::slots::SLOT_COUNT;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::client_failures::{ClientFailures, Outage};
+use rce_cluster::model::gap_reason::{ByReason, GapReason};
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Slots times seconds.
 #[derive(Clone, Copy, Debug, Default)]

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use crate::model::control_characters::replace_control_characters;
-use crate::model::event_log::{EventLog, LoggedEvent};
-use crate::model::finding::Severity;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::event_log::{EventLog, LoggedEvent};
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Number of bytes of a text that are kept.
 const MAX_TEXT_BYTES: usize = 400;

@@ -3,8 +3,8 @@
 use super::incident::{Incident, Title, WorstMoment};
 use super::timeline::shorten;
 use super::{PollFacts, UrgentFinding};
-use crate::advice::Causes;
-use crate::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::advice::Causes;
 
 /// By how much the share of failing requests must differ for one moment to be worse than another.
 const SHARE_TOLERANCE: f64 = 0.05;

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::PollFacts;
 use super::harm::Period;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::QueryError;
-use crate::model::time::MonotonicTime;
-use crate::trackers::SHORT_ABSENCE;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::SHORT_ABSENCE;
 
 /// The longest time for which new processes may have been silent. After a longer one, something else kept the exporter from them.
 const MAX_START_TIME: Duration = Duration::from_secs(60);

@@ -3,11 +3,11 @@
 use super::harm::Period;
 use super::incident::Incident;
 use super::request_sum::Basis;
-use crate::model::formats::{
+use rce_cluster::model::formats::{
     format_exact_duration, format_percent, format_rounded_count, format_with_commas,
 };
-use crate::model::plural::choose_form;
-use crate::model::time::{MonotonicTime, WallClock};
+use rce_cluster::model::plural::choose_form;
+use rce_cluster::model::time::{MonotonicTime, WallClock};
 
 /// Share of the time of an incident below which its line states for how long clients were affected.
 const SHORTER_HARM: f64 = 0.75;

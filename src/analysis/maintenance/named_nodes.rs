@@ -4,8 +4,8 @@
 use super::node_selection::{NodeNames, select_nodes};
 use super::ok_to_stop::{Handover, StopAnswer};
 use super::restart_plan::{RestartPlan, RestartStep, find_run_id};
-use crate::advice::{Reader, write_planned_repair};
-use crate::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_diagnosis::advice::{Reader, write_planned_repair};
 
 /// Whether the commands for this reader must name nodes. A pod always returns at a new address, and another container may. Elsewhere
 /// the commands stay as scripts know them.

@@ -12,15 +12,15 @@ use std::sync::Arc;
 
 use super::node_selection::{NodeNames, Selection, select_nodes};
 use super::shards::{ShardRoles, Shards};
-use crate::advice::Causes;
-use crate::checks::Context;
-use crate::checks::addresses::{OWN_ADDRESS_DIFFERS, describe_own_address};
-use crate::checks::settings::{find_handover_risks, find_long_sync_delay};
-use crate::model::cluster_view::Member;
-use crate::model::finding::{Finding, Subject};
-use crate::model::time::MonotonicTime;
 use crate::poll_result::PollResult;
-use crate::shard::{Votes, list_weaknesses};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{Finding, Subject};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::{Votes, list_weaknesses};
+use rce_diagnosis::advice::Causes;
+use rce_diagnosis::checks::Context;
+use rce_diagnosis::checks::addresses::{OWN_ADDRESS_DIFFERS, describe_own_address};
+use rce_diagnosis::checks::settings::{find_handover_risks, find_long_sync_delay};
 
 /// The answer in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use super::ok_to_stop::{Answer, Handover, StopAnswer, StopSimulation};
 use super::waits::{scale_by_memory, write_wait};
-use crate::model::cluster_view::Member;
-use crate::model::server_version::ServerVersion;
 use crate::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::server_version::ServerVersion;
 
 /// A step of a plan. It may begin when all commands of the previous one have ended that wait for something.
 #[derive(Clone, Debug, PartialEq)]

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::cluster_view::ClusterView;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::slots::SlotSet;
 
 /// The roles of the nodes of one shard, as indices into the members of the view.
 #[derive(Clone, Debug)]

@@ -21,9 +21,9 @@ pub use measure::{SlotStatistics, measure_nodes};
 pub use memory::FreeMemory;
 pub use speed::measure_past_speed;
 
-use crate::checks::Context;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::checks::Context;
 
 /// What is evened out between the primaries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

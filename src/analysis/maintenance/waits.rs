@@ -1,9 +1,9 @@
 //! The shell commands of plans that wait for a node, or start a handover. They end, and fail at their limit. Scripts read them, so
 //! their form must stay.
 
-use crate::checks::Context;
-use crate::checks::format_redis_cli;
-use crate::model::cluster_view::Member;
+use rce_cluster::model::cluster_view::Member;
+use rce_diagnosis::checks::Context;
+use rce_diagnosis::checks::format_redis_cli;
 
 /// A command that repeats a test until it succeeds. In the test, `"$@"` stands for `redis-cli` with the address of the node.
 /// The test must not contain a single quote.

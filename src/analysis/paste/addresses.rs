@@ -7,10 +7,10 @@ use itertools::Itertools;
 
 use super::cluster_check::Report;
 use super::nodes::PastedNode;
-use crate::checks::Note;
-use crate::model::address::{Address, is_loopback};
-use crate::model::finding::{Finding, Subject};
-use crate::model::plural::format_count_with;
+use rce_cluster::model::address::{Address, is_loopback};
+use rce_cluster::model::finding::{Finding, Subject};
+use rce_cluster::model::plural::format_count_with;
+use rce_diagnosis::checks::Note;
 
 /// Maximum number of addresses in the evidence.
 const MAX_LISTED: usize = 12;

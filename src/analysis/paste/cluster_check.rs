@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::JudgedReply;
 use super::items::Statement;
 use super::parts::{Lines, ReplyKind, SkipReason, Skipped};
-use crate::model::address::Address;
-use crate::model::slots::SlotSet;
 pub(super) use findings::{add_results, count_owners_of_all_slots};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::slots::SlotSet;
 
 /// A node that redis-cli has reached.
 pub(super) struct CheckedNode {

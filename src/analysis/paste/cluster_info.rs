@@ -1,14 +1,14 @@
 //! Findings from CLUSTER INFO, for checks that have none from a node table. CLUSTER INFO counts slots, and does not name them.
 
 use super::nodes::PastedNode;
-use crate::checks::{
+use rce_cluster::model::finding::EvidenceValue::Count;
+use rce_cluster::model::finding::{CheckState, Finding, Subject, situation};
+use rce_cluster::model::plural::{choose_form, format_count};
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_diagnosis::checks::{
     CLUSTER_NOT_FORMED, COMMANDS_REFUSED, Check, CheckResult, ClusterStateUse, KNOWS_NO_OTHER,
     NODE_SUSPECTED, QUORUM_LOST, SLOTS_UNCOVERED,
 };
-use crate::model::finding::EvidenceValue::Count;
-use crate::model::finding::{CheckState, Finding, Subject, situation};
-use crate::model::plural::{choose_form, format_count};
-use crate::model::slots::SLOT_COUNT;
 
 /// Adds what the replies to CLUSTER INFO show.
 pub(super) fn add_results(results: &mut [CheckResult], nodes: &[PastedNode]) {

@@ -1,9 +1,9 @@
 //! Whether the pasted node tables are complete. A missing row looks exactly like a node that the cluster has forgotten.
 
 use super::nodes::PastedNode;
-use crate::model::cluster_nodes::NodeTable;
-use crate::model::plural::format_count;
-use crate::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::cluster_nodes::NodeTable;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 
 /// How certain it is that nothing is missing, from best to worst.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

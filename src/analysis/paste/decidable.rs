@@ -2,17 +2,17 @@
 
 use super::completeness::{Certainty, Completeness};
 use super::nodes::PastedNode;
-use crate::checks::Clearing::{Never, WithAllTables};
-use crate::checks::Reads::{self, AllSlots, Info, ReplicaInfo, Rows, SeveralInfos};
-use crate::checks::{
+use crate::poll_result::PollResult;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding, Subject, situation};
+use rce_cluster::model::plural::{choose_form, format_count_with};
+use rce_diagnosis::checks::Clearing::{Never, WithAllTables};
+use rce_diagnosis::checks::Reads::{self, AllSlots, Info, ReplicaInfo, Rows, SeveralInfos};
+use rce_diagnosis::checks::{
     CLUSTER_NOT_FORMED, Check, CheckResult, MEMORY_EXHAUSTION, NODE_SUSPECTED, SLOTS_UNCOVERED,
 };
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::FailureFlag;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, EvidenceValue, Finding, Subject, situation};
-use crate::model::plural::{choose_form, format_count_with};
-use crate::poll_result::PollResult;
 
 /// Added to a finding that lines which were not pasted would disprove.
 const DOUBT: &str = "This holds only if the text is complete: a node table that is cut off or filtered looks the same. Add the output of \

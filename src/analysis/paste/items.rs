@@ -11,10 +11,10 @@ use std::borrow::Cow;
 use std::ops::ControlFlow;
 
 use super::words::{clean_line, split_words};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::slots::SLOT_COUNT;
-use crate::parse;
 pub(super) use origins::{Origin, build_name};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::parse;
 pub(super) use statements::Statement;
 use wrapped_rows::SlotOwners;
 

@@ -13,8 +13,8 @@ use itertools::Itertools;
 use super::JudgedReply;
 use super::items::DEFAULT_PORT;
 use super::parts::{Part, ReplyKind, SkipReason, Skipped};
-use crate::model::address::{Address, is_loopback};
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::address::{Address, is_loopback};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// A node of which the texts contain replies.
 pub(super) struct PastedNode {

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::PasteError;
-use crate::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_nodes::NodeId;
 
 /// The error for a text without replies, if it is of a known kind.
 pub(super) fn explain(text: &str) -> Option<PasteError> {

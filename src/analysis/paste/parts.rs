@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::model::address::Address;
+use rce_cluster::model::address::Address;
 
 /// The key of the entry of a node table whose value is the id of the row flagged `myself`.
 pub(super) const MYSELF: &str = "myself";

@@ -9,7 +9,7 @@ use super::items::{Item, Origin, Statement, build_name, find_items};
 use super::parts::{Lines, MYSELF, Part, ReplyKind, SkipReason, Skipped};
 use super::words::decode;
 use super::{MAX_ENTRIES, MAX_NODES, MAX_SKIPPED, PasteError, PastedText, other_texts};
-use crate::model::control_characters::replace_control_characters;
+use rce_cluster::model::control_characters::replace_control_characters;
 
 /// The fields of INFO that begin like those of CLUSTER INFO.
 const CLUSTER_FIELDS_OF_INFO: [&str; 2] = ["cluster_enabled", "cluster_connections"];

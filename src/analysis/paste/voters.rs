@@ -2,11 +2,11 @@
 
 use super::cluster_check::{Report, count_owners_of_all_slots};
 use super::nodes::PastedNode;
-use crate::checks::failover::find_too_few_voters;
-use crate::checks::{CheckResult, TOO_FEW_PRIMARIES};
-use crate::model::check_limits::Limits;
-use crate::model::finding::{CheckState, situation};
-use crate::model::slots::SLOT_COUNT;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::finding::{CheckState, situation};
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_diagnosis::checks::failover::find_too_few_voters;
+use rce_diagnosis::checks::{CheckResult, TOO_FEW_PRIMARIES};
 
 /// Decides whether there are too few, unless a node table has.
 pub(super) fn add_result(

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 
-use crate::model::text_encoding::{convert_to_utf8, is_invisible};
+use rce_cluster::model::text_encoding::{convert_to_utf8, is_invisible};
 
 /// Escapes, and what they stand for. `redis-cli --no-raw`, JSON and client libraries print a reply as one line with `\n`.
 const ESCAPES: [(&str, &str); 14] = [

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::commands::Replies;
 use crate::history::History;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterSeeds, ClusterView, build_view};
-use crate::model::time::MonotonicTime;
-use crate::parse::ParseCache;
 use crate::poll_result::{AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes};
+use rce_cluster::commands::Replies;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterSeeds, ClusterView, build_view};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::ParseCache;
 
 /// Node ids of the other configured clusters, by cluster.
 #[doc(hidden)]

@@ -6,8 +6,8 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
 use super::SeedArguments;
-use crate::generated::ReceiverChoice;
-use crate::model::address::Address;
+use rce_cluster::model::address::Address;
+use rce_output::generated::ReceiverChoice;
 
 /// Arguments of the command `export`.
 #[derive(Args, Clone)]

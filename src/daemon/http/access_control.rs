@@ -15,12 +15,12 @@ use axum::response::{IntoResponse, Response};
 use super::basic_auth::{PasswordChecker, PasswordResult, credentials};
 use super::health::{HEALTHY, READY};
 use super::rate_limit::TokenBucket;
-use crate::config::ConfigErrors;
-use crate::config::tls_files::WatchedFiles;
-use crate::config::web_config::{self, Reading, WebConfig};
-use crate::exporter_metrics::LastReload;
-use crate::model::log_message;
-use crate::system_clock::now;
+use rce_cluster::model::log_message;
+use rce_polling::config::ConfigErrors;
+use rce_polling::config::tls_files::WatchedFiles;
+use rce_polling::config::web_config::{self, Reading, WebConfig};
+use rce_polling::exporter_metrics::LastReload;
+use rce_polling::system_clock::now;
 
 /// Asks a client for user and password.
 const CHALLENGE: HeaderValue =

@@ -15,7 +15,7 @@ use secrecy::{ExposeSecret, SecretString};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::spawn_blocking;
 
-use crate::config::web_config::Users;
+use rce_polling::config::web_config::Users;
 
 /// Passwords of one client address that may wait for bcrypt: other clients wait for no more than these.
 const MAX_WAITING: usize = 4;
@@ -148,7 +148,7 @@ mod tests {
         let hash = |password| bcrypt::hash(password, 4).unwrap();
         let text = format!("basic_auth_users: {{alice: {}, bob: {}}}", hash("wonder"), hash("builder"));
         std::fs::write(&path, text).unwrap();
-        crate::config::web_config::read(&path).outcome.unwrap().users
+        rce_polling::config::web_config::read(&path).outcome.unwrap().users
     }
 
     async fn check(checker: &PasswordChecker, users: &Users, name: &str, password: &str) -> PasswordResult {

@@ -14,8 +14,8 @@ use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
-use crate::config::Web;
-use crate::model::log_message;
+use rce_cluster::model::log_message;
+use rce_polling::config::Web;
 
 /// A client with fewer connections never loses one that has an open request. One with more loses the sixteenth part of them.
 const MANY_CONNECTIONS: usize = 16;

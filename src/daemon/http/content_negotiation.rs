@@ -2,7 +2,7 @@
 
 use axum::http::{HeaderMap, HeaderName, header};
 
-use crate::metrics::ExpositionFormat;
+use rce_output::metrics::ExpositionFormat;
 
 /// The format of `/metrics` for this client. OpenMetrics if it names that and prefers nothing else, otherwise text, even if
 /// it accepts neither: a scraper can use text better than an error 406.

@@ -18,10 +18,10 @@ use super::content_negotiation::{accepts_gzip, metrics_format};
 use super::gzip::GzipWriter;
 use super::unchanged_metrics::UnchangedMetrics;
 use super::{AppState, ServedCluster};
-use crate::exporter_metrics::ExporterMetrics;
-use crate::metrics::{ExpositionFormat, Scrape, SeriesSet};
-use crate::model::time::{MonotonicTime, Now, WallClock};
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::time::{MonotonicTime, Now, WallClock};
+use rce_output::metrics::{ExpositionFormat, Scrape, SeriesSet};
+use rce_polling::exporter_metrics::ExporterMetrics;
 
 /// How long a response is served again. The exporter's own counters change without a new poll.
 const MAX_AGE: Duration = Duration::from_secs(1);
@@ -168,7 +168,7 @@ pub(super) async fn metrics(
         results,
         exporter: Arc::clone(&app.exporter),
         cluster: cluster.map(|cluster| Arc::clone(&cluster.name)),
-        now: crate::system_clock::read_clocks(),
+        now: rce_polling::system_clock::read_clocks(),
     };
     let cache = cluster.map_or(&app.metrics, |cluster| &*cluster.metrics);
     let format = metrics_format(&headers);

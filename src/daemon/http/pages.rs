@@ -14,15 +14,15 @@ use super::body::{Body, make_body};
 use super::content_negotiation::{accepts_gzip, prefers_html, prefers_text};
 use super::shared_body::{SharedBody, Wanted};
 use super::{AppState, ServedCluster};
-use crate::advice::write_procedures;
-use crate::checks::CHECKS;
-use crate::maintenance::node_selection::NodeNames;
-use crate::maintenance::ok_to_stop::{self, Answer};
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::time::Now;
-use crate::poll_result::PollResult;
-use crate::status::{self, ClusterFilter, ClusterStatus, stop_answer};
-use crate::system_clock;
+use rce_analysis::maintenance::node_selection::NodeNames;
+use rce_analysis::maintenance::ok_to_stop::{self, Answer};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::time::Now;
+use rce_diagnosis::advice::write_procedures;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::status::{self, ClusterFilter, ClusterStatus, stop_answer};
+use rce_polling::system_clock;
 
 /// Content-Security-Policy of the pages: nothing from other sites, no inline script or style, no frame around them.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \

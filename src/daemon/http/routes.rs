@@ -19,8 +19,8 @@ use super::access_control::Admission;
 use super::health::{HEALTHY, READY};
 use super::metrics_endpoint::metrics;
 use super::{AppState, health, pages};
-use crate::model::cluster_labels::ClusterLabels;
-use crate::status;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_output::status;
 
 /// How long `POST /-/reload` waits for the result.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(30);

@@ -27,9 +27,9 @@ use tokio_rustls::TlsAcceptor;
 use super::connections::{ConnectionLimits, ConnectionTable, Requests};
 use super::routes::{self, Addresses};
 use super::{AccessControl, AppState};
-use crate::config::web_config::HTTP2;
-use crate::model::log_message;
-use crate::query::{ByteStream, is_out_of_files};
+use rce_cluster::model::log_message;
+use rce_polling::config::web_config::HTTP2;
+use rce_polling::query::{ByteStream, is_out_of_files};
 
 /// Maximum size of a request's header, in bytes.
 const MAX_HEADER_SIZE: u16 = 32 << 10;

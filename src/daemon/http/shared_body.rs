@@ -8,8 +8,8 @@ use futures_util::FutureExt;
 use tokio::sync::Mutex;
 
 use super::body::{Body, BodyError, MANY_NODES};
-use crate::model::time::{MonotonicTime, Now, WallClock};
-use crate::poll::worker::Worker;
+use rce_cluster::model::time::{MonotonicTime, Now, WallClock};
+use rce_polling::poll::worker::Worker;
 
 /// Longest time for which a body is served again. Pages state how long ago something was.
 const MAX_AGE: Duration = Duration::from_secs(10);

@@ -4,7 +4,7 @@
 use std::io;
 
 use super::gzip::{CompressedPart, GzipWriter};
-use crate::metrics::{ExpositionFormat, Scrape};
+use rce_output::metrics::{ExpositionFormat, Scrape};
 
 /// The metrics of the previous scrape in one format, by their row in the table of metrics. `None` for a row without samples.
 #[derive(Debug, Default)]
@@ -54,10 +54,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::history::History;
-    use crate::metrics::SeriesSet;
-    use crate::model::time::MonotonicTime;
-    use crate::poll_result::{AnalysisSettings, analyze};
+    use rce_analysis::history::History;
+    use rce_analysis::poll_result::{AnalysisSettings, analyze};
+    use rce_cluster::model::time::MonotonicTime;
+    use rce_output::metrics::SeriesSet;
 
     /// Scrapes a poll of this duration. Returns the number of metrics that are not kept afterwards.
     fn count_changed(metrics: &mut UnchangedMetrics, millis: u64) -> usize {

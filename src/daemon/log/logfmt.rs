@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-use crate::model::control_characters::is_misleading;
+use rce_cluster::model::control_characters::is_misleading;
 
 /// Writes one pair. Text is quoted if it is empty or contains white space, `=`, `"` or unprintable characters.
 pub(super) fn write_pair(out: &mut impl fmt::Write, key: &str, value: &Value) -> fmt::Result {

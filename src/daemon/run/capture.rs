@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use super::check::create_pollers;
-use crate::capture::{self, Anonymiser, CaptureError};
-use crate::config::Config;
+use rce_polling::capture::{self, Anonymiser, CaptureError};
+use rce_polling::config::Config;
 
 /// Polls every configured cluster once and writes a directory per node into `out`; with several clusters, into a directory
 /// per cluster. Returns the number of nodes.

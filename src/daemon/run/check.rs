@@ -9,21 +9,21 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::capture::{self, CaptureError};
-use crate::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
-use crate::config::{Cluster, Config, Web, web_config};
-use crate::history::History;
-use crate::model::finding::CheckState;
-use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::model::time::MonotonicTime;
-use crate::poll::{Poller, PollerContext};
-use crate::poll_result::{
-    AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
-};
 use crate::run::known_names::fetch_names;
 use crate::run::output::print_error;
-use crate::status::check_report::TextOptions;
 use crate::storage::StateFile;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{
+    AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
+};
+use rce_cluster::model::finding::CheckState;
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
+use rce_output::status::check_report::TextOptions;
+use rce_polling::capture::{self, CaptureError};
+use rce_polling::config::{Cluster, Config, Web, web_config};
+use rce_polling::poll::{Poller, PollerContext};
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,8 +1,8 @@
 //! The exit codes of all commands.
 
-use crate::maintenance::ok_to_stop::Answer;
-use crate::model::finding::Severity;
-use crate::status::check_report::Verdict;
+use rce_analysis::maintenance::ok_to_stop::Answer;
+use rce_cluster::model::finding::Severity;
+use rce_output::status::check_report::Verdict;
 
 /// An error at run time.
 pub const FAILED: u8 = 1;

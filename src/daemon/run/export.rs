@@ -11,15 +11,15 @@ use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::{Export, Scrape};
-use crate::commands::{CONFIG_GET_WARNING, CommandId};
-use crate::config::{self, Config, Poll, Sources, Web};
-use crate::generated::{
-    ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, add_dashboard_links,
-    configure_alertmanager, notification_templates,
-};
 use directory::{ExportedFile, Record};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
+use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId};
+use rce_output::generated::{
+    ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, add_dashboard_links,
+    configure_alertmanager, notification_templates,
+};
+use rce_polling::config::{self, Config, Poll, Sources, Web};
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
 
 /// The configuration of Prometheus, which gets the address of the exporter.

@@ -22,8 +22,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::config::Tls;
-use crate::query::TlsClient;
+use rce_polling::config::Tls;
+use rce_polling::query::TlsClient;
 
 /// Time limit for connecting, request and response together.
 const TIMEOUT: Duration = Duration::from_secs(10);

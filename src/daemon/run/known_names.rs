@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use super::healthcheck::connect_address;
 use super::http_client::{self, encode};
-use crate::config::Web;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::HostName;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::HostName;
+use rce_polling::config::Web;
 
 /// The names that the status page of this cluster shows. Empty if no exporter answers in plain HTTP and without a login.
 pub async fn fetch_names(web: &Web, cluster: &str) -> BTreeMap<NodeId, HostName> {

@@ -12,19 +12,19 @@ use super::check::create_pollers;
 use super::http_client::{self, HttpResponse, encode};
 use super::known_names::fetch_names;
 use super::{exit_code, output};
-use crate::advice::Reader;
 use crate::cli::{OkToStop, PlanRestart, ReportFormat};
-use crate::config::Config;
-use crate::maintenance::named_nodes::{name_nodes_in_plan, needs_names};
-use crate::maintenance::node_selection::{NodeNames, select_nodes};
-use crate::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
-use crate::maintenance::restart_plan::{self, RestartPlan};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::operations::nodes::is_host_name;
-use crate::poll::Poller;
-use crate::poll_result::PollResult;
-use crate::status::{restart_plan as restart_report, stop_answer};
+use rce_analysis::maintenance::named_nodes::{name_nodes_in_plan, needs_names};
+use rce_analysis::maintenance::node_selection::{NodeNames, select_nodes};
+use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
+use rce_analysis::maintenance::restart_plan::{self, RestartPlan};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_diagnosis::advice::Reader;
+use rce_diagnosis::operations::nodes::is_host_name;
+use rce_output::status::{restart_plan as restart_report, stop_answer};
+use rce_polling::config::Config;
+use rce_polling::poll::Poller;
 
 /// What a command prints, and its verdict.
 pub struct Output {

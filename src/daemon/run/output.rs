@@ -5,7 +5,7 @@
 use std::io::{self, ErrorKind, Write};
 
 use super::exit_code::CLOSED_PIPE;
-use crate::model::control_characters::{escape_in_json, replace_in_lines};
+use rce_cluster::model::control_characters::{escape_in_json, replace_in_lines};
 
 /// Writes `text` to standard output and returns the exit code: `done`; or, without a message, that for a closed pipe, as
 /// with `| head`; or `failed`, with the reason on standard error.

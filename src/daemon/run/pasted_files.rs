@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
-use crate::bounded_read::{read_file, read_stream};
-use crate::model::control_characters::replace_control_characters;
-use crate::model::text_encoding::convert_to_utf8;
-use crate::paste::{MAX_BYTES, MAX_NODES, PasteError, PasteResult, PastedText, judge_texts};
-use crate::poll_result::AnalysisSettings;
+use rce_analysis::paste::{MAX_BYTES, MAX_NODES, PasteError, PasteResult, PastedText, judge_texts};
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::text_encoding::convert_to_utf8;
+use rce_polling::bounded_read::{read_file, read_stream};
 
 /// How many levels of folders are searched: enough for `node-1/var/lib/redis/6379/nodes.conf`.
 const MAX_DEPTH: usize = 6;

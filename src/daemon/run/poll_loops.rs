@@ -7,15 +7,15 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::restart_after_panic::{Start, Supervisor};
-use crate::config::{Cluster, Config, Poll};
-use crate::exporter_metrics::ExporterMetrics;
-use crate::history::History;
 use crate::http::ServedCluster;
-use crate::model::log_message;
-use crate::poll::{ConcurrencyLimit, OtherClusters, PollerContext};
-use crate::poll_result::PollResult;
 use crate::storage::Storage;
-use crate::unreachable_together::UnreachableClusters;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_analysis::unreachable_together::UnreachableClusters;
+use rce_cluster::model::log_message;
+use rce_polling::config::{Cluster, Config, Poll};
+use rce_polling::exporter_metrics::ExporterMetrics;
+use rce_polling::poll::{ConcurrencyLimit, OtherClusters, PollerContext};
 
 /// How many clusters have their first poll at the same time. Later polls are spread over the interval. Without this limit,
 /// the first replies of hundreds of clusters would be in memory at once, and the allocator would not return that memory.

@@ -4,10 +4,10 @@ use std::io::{self, IsTerminal};
 
 use super::output::print_error;
 use crate::cli::Export;
-use crate::config::{self, ConfigErrors, Sources};
-use crate::generated::insert_configured_values;
-use crate::poll::analysis_settings;
-use crate::status::render_plain_text;
+use rce_output::generated::insert_configured_values;
+use rce_output::status::render_plain_text;
+use rce_polling::config::{self, ConfigErrors, Sources};
+use rce_polling::poll::analysis_settings;
 
 /// Returns plain text for a terminal. Programs get the Markdown.
 pub fn format_for_output(markdown: &str) -> String {

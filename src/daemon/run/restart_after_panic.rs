@@ -11,14 +11,14 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::wait_until_set;
-use crate::config::{Cluster, Poll};
-use crate::history::History;
 use crate::http::ServedCluster;
-use crate::model::log_message;
-use crate::poll::{Poller, PollerContext};
-use crate::poll_result::PollResult;
 use crate::storage::Saver;
-use crate::unreachable_together::UnreachableClusters;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_analysis::unreachable_together::UnreachableClusters;
+use rce_cluster::model::log_message;
+use rce_polling::config::{Cluster, Poll};
+use rce_polling::poll::{Poller, PollerContext};
 
 /// Longest pause before a restart, unless the poll interval is longer.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
@@ -69,7 +69,7 @@ impl Supervisor {
                 self.publish(result, history, &mut saver);
                 #[cfg(debug_assertions)]
                 if is_restored {
-                    crate::fault_injection::panic_if_listed(&self.cluster.name, " with state");
+                    rce_polling::fault_injection::panic_if_listed(&self.cluster.name, " with state");
                 }
             };
             let polls = AssertUnwindSafe(poller.run_with_history(publish, wait_until_set(stop.clone())));

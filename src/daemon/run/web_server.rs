@@ -9,9 +9,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::wait_until_set;
-use crate::config::Web;
 use crate::http::{self, AppState, ListenError, NeedRestart};
-use crate::model::log_message;
+use rce_cluster::model::log_message;
+use rce_polling::config::Web;
 
 /// A listening socket and its configured address, which may have port 0.
 type BoundListener = (SocketAddr, Arc<TcpListener>);

@@ -15,10 +15,10 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use super::file_name::to_file_stem;
-use crate::history::{SavedState, StateError};
-use crate::model::log_message;
-use crate::model::time::WallTime;
-use crate::system_clock;
+use rce_analysis::history::{SavedState, StateError};
+use rce_cluster::model::log_message;
+use rce_cluster::model::time::WallTime;
+use rce_polling::system_clock;
 
 /// Largest file that is read or written, in bytes.
 const MAX_SIZE: u64 = 64 << 20;

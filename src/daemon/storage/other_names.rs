@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use super::file::read_bytes;
 use super::file_name::to_file_stem;
-use crate::config::Cluster;
-use crate::history::StateIdentity;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::is_same_cluster;
+use rce_analysis::history::StateIdentity;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::is_same_cluster;
+use rce_polling::config::Cluster;
 
 /// The state files that a directory had when clusters were last added.
 #[derive(Default)]

@@ -6,10 +6,10 @@ use super::file::FileError;
 use super::schedule::{Action, Facts, SaveSchedule};
 use super::status::SaveStatus;
 use super::worker::Job;
-use crate::config::Cluster;
-use crate::exporter_metrics::ClusterCounters;
-use crate::history::History;
-use crate::poll_result::PollResult;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_polling::config::Cluster;
+use rce_polling::exporter_metrics::ClusterCounters;
 
 /// Hands the states of one cluster to the thread that saves them. Dropping it releases the lock of the cluster.
 pub(crate) struct Saver {

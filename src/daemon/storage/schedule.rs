@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::{Alert, AlertPlace};
-use crate::incidents::Incident;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::event_log::EventLog;
-use crate::model::finding::Severity;
-use crate::model::persistence::Persistence;
-use crate::model::time::MonotonicTime;
-use crate::shard::is_loss;
-use crate::trackers::HistorySummary;
-use crate::trackers::node_states::ChangedSetting;
+use rce_analysis::alerts::{Alert, AlertPlace};
+use rce_analysis::incidents::Incident;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::event_log::EventLog;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::is_loss;
+use rce_trackers::HistorySummary;
+use rce_trackers::node_states::ChangedSetting;
 
 /// Shortest time between two saves. It is a little less than the default poll interval, because polls start early or late.
 const MIN_PAUSE: Duration = Duration::from_millis(4500);
@@ -135,7 +135,7 @@ impl SaveSchedule {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trackers::data_loss::KeyHistory;
+    use rce_trackers::data_loss::KeyHistory;
 
     fn id(node: u16) -> NodeId {
         NodeId::parse(format!("{node:040x}").as_bytes()).unwrap()

@@ -4,8 +4,8 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::schedule::Outcome;
-use crate::exporter_metrics::ClusterCounters;
-use crate::model::log_message;
+use rce_cluster::model::log_message;
+use rce_polling::exporter_metrics::ClusterCounters;
 
 /// Shared by the poll loop of a cluster and the thread that saves.
 pub(super) struct SaveStatus {

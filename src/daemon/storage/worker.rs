@@ -11,12 +11,12 @@ use tokio::sync::oneshot;
 use super::file::{FileError, StateFile, read_state};
 use super::other_names::{KnownFiles, has_same_nodes};
 use super::status::SaveStatus;
-use crate::config::Cluster;
-use crate::history::{History, SavedState};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::log_message;
-use crate::model::time::WallTime;
-use crate::system_clock::now;
+use rce_analysis::history::{History, SavedState};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::log_message;
+use rce_cluster::model::time::WallTime;
+use rce_polling::config::Cluster;
+use rce_polling::system_clock::now;
 
 /// What the thread is to do. The queue stays short, because a poll loop hands over no state while its last one waits.
 pub(super) enum Job {

@@ -8,9 +8,9 @@ use super::command_lines::Reader;
 use super::step::{LastResort, MarkedStep, Step};
 use super::steps::{build_last_resort, build_steps, find_marked_steps};
 use crate::checks::CheckResult;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Finding, role};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{Finding, role};
 
 /// The firing checks of a poll, worst first.
 pub struct Causes<'a> {

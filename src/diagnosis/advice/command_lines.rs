@@ -4,12 +4,12 @@
 
 use super::placeholders::{self, KnownValues, SOCKET};
 use super::step::{ShellCommand, is_caution};
-use crate::model::address::{Address, Target};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, role};
-use crate::model::operator::{EXPORTER, REDIS_CLI};
-use crate::model::shell_quote::quote_for_shell;
 use crate::operations::arguments::Repair;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::operator::{EXPORTER, REDIS_CLI};
+use rce_cluster::model::shell_quote::quote_for_shell;
 
 /// Separates a command from what to know about it.
 const COMMENT: &str = "  # ";

@@ -15,13 +15,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::{Finding, Placeholder, role};
-use crate::model::formats::join_first;
-use crate::model::shell_quote::quote_for_shell;
-use crate::shard::find_winner;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::finding::{Finding, Placeholder, role};
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::shard::find_winner;
 
 /// The role of a node that replies, whichever it is.
 const ANY: &str = "ANY";

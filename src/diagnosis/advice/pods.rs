@@ -7,10 +7,10 @@ use super::command_lines::{Command, REWRITE, Reader};
 use super::host_actions::ACTION_KINDS;
 use super::placeholders;
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::Finding;
-use crate::model::formats::join_first;
-use crate::model::shell_quote::quote_for_shell;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::Finding;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::shell_quote::quote_for_shell;
 
 /// The commands that write settings or users to a file, which a new pod does not have.
 const SAVING_COMMANDS: [&str; 2] = [REWRITE, "ACL SAVE"];

@@ -16,12 +16,12 @@ use std::sync::LazyLock;
 use super::effects::{EffectKind, StepEffect};
 use super::placeholders;
 use super::templates::{self, StepTemplate};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, role};
-use crate::shard::{Presence, Votes, find_winner};
 pub(super) use copies::describe_stakes;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::shard::{Presence, Votes, find_winner};
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
 #[doc(hidden)]

@@ -3,7 +3,7 @@
 
 use super::command_lines::Command;
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
-use crate::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// What remains of the commands of a step, and the steps that stand in for the others.
 pub(super) struct Replaced {

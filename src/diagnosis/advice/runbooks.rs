@@ -9,7 +9,7 @@ use super::placeholders::{ends_word, replace_words};
 use super::procedures::PROCEDURES_PAGE;
 use super::templates::{AT_THE_END, Endangered, StepTemplate, find_section};
 use crate::checks::Check;
-use crate::model::finding::role;
+use rce_cluster::model::finding::role;
 
 /// The words in capitals that are no placeholders. A text with any other such word is left out.
 const ORDINARY_WORDS: &str = "ACL AOF ASYNC CA CLIENT CLUSTER CONFIG CPU DNS DOCTOR EVALSHA FAIL FLUSH FUNCTION GB GET HTTP INFO IP JSON \

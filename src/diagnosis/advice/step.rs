@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::effects::StepEffect;
-use crate::model::cluster_nodes::NodeId;
 use crate::operations::arguments::Repair;
+use rce_cluster::model::cluster_nodes::NodeId;
 
 /// One step, which can be followed without the others in view.
 #[derive(Clone, Debug, PartialEq, Eq)]

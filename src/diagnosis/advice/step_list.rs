@@ -10,9 +10,9 @@ use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, role};
-use crate::shard::Presence;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::shard::Presence;
 
 /// The role of the nodes that a step on a host brings back or may start.
 const RETURNING: &str = "RETURNING";

@@ -8,9 +8,9 @@ use super::step::{LastResort, MarkedStep, ShellCommand, Step};
 use super::step_list::StepList;
 use super::templates::{self, Section};
 use crate::checks::{Check, CheckResult, NODE_FAILED, find_check};
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Finding, Placeholder, role, situation};
-use crate::model::shell_quote::quote_for_shell;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{Finding, Placeholder, role, situation};
+use rce_cluster::model::shell_quote::quote_for_shell;
 
 /// When to replace the missing nodes of a list whose runbook has no last resort.
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";

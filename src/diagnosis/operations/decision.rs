@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::model::formats::join_first;
+use rce_cluster::model::formats::join_first;
 
 /// Ends each refusal that a person can override.
 pub const OVERRIDE: &str = "To go on nevertheless, add --accept-risk.";

@@ -7,12 +7,12 @@
 use itertools::Itertools;
 
 use super::decision::{Announcement, Refusal};
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::info::{Info, sub_value};
-use crate::model::plural::format_count;
-use crate::model::shell_quote::quote_for_shell;
-use crate::shard::{find_root, find_winner, is_spare_copy};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::info::{Info, sub_value};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::shard::{find_root, find_winner, is_spare_copy};
 
 const DISKLESS: &str = "repl-diskless-sync";
 const DELAY: &str = "repl-diskless-sync-delay";

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::info::Info;
-use crate::model::server_version::Feature;
-use crate::model::slots::SlotSet;
-use crate::shard::MemoryUse;
+use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::info::Info;
+use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::MemoryUse;
 
 /// The most bytes of keys in one batch.
 pub const BATCH_BYTES: u64 = 1 << 20;

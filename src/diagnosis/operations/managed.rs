@@ -1,7 +1,7 @@
 //! Refuses what only the provider of a managed service can do.
 
 use super::decision::Refusal;
-use crate::model::service::ServiceFacts;
+use rce_cluster::model::service::ServiceFacts;
 
 /// Refuses a command that the servers do not accept from anybody, with the way of the provider.
 ///

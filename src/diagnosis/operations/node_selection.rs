@@ -2,8 +2,8 @@
 
 use itertools::Itertools;
 
-use crate::model::address::{Address, Target};
-use crate::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 
 /// Names of nodes, as they were given.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use super::decision::Refusal;
 use super::node_selection::{NodeNames, select_nodes};
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 
 /// The fewest digits that count as the beginning of a node id.
 const SHORTEST_ID: usize = 4;

@@ -8,15 +8,15 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::key_access::find_readable_slots;
-use crate::model::cluster_nodes::{ClusterNodes, NodeId};
-use crate::model::cluster_view::ClusterView;
-use crate::model::formats::join_first;
-use crate::model::info::Info;
-use crate::model::plural::format_count;
-use crate::model::slots::{SLOT_COUNT, SlotSet};
-use crate::model::time::WallTime;
-use crate::shard::Histories;
 use counters::Counters;
+use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::time::WallTime;
+use rce_cluster::shard::Histories;
 
 /// Where and when keys were saved. A file has it as JSON, and a reader ignores the fields that it does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

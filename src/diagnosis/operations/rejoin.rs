@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use itertools::Itertools;
 
 use super::holds::{SyncSettings, find_waiting_replicas, is_linked, may_lose_keys};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::shard::{is_better_copy, rank_replicas};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::shard::{is_better_copy, rank_replicas};
 
 /// The servers whose hold can concern this node: those of its shard, and the one that it copies, which may be in another shard or
 /// in no cluster.

@@ -2,9 +2,9 @@
 
 use super::decision::Refusal;
 use super::nodes::{find_node, is_id};
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::shard::{KeyShortage, find_key_shortage};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::shard::{KeyShortage, find_key_shortage};
 
 /// Where the node replies, if it is not the old process, has all data, and is connected to its peers.
 ///

@@ -4,9 +4,9 @@
 use std::fmt::Display;
 
 use super::server_state::count_keys;
-use crate::model::formats::{format_bytes, format_keys};
-use crate::model::info::Info;
-use crate::shard::MemoryUse;
+use rce_cluster::model::formats::{format_bytes, format_keys};
+use rce_cluster::model::info::Info;
+use rce_cluster::shard::MemoryUse;
 
 /// The most memory that a byte of a `DUMP` takes: LZF compresses by less than this factor.
 pub const MAX_GROWTH: u64 = 100;
@@ -62,7 +62,7 @@ impl Overflow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::eviction::Eviction::NoKeys;
+    use rce_cluster::model::eviction::Eviction::NoKeys;
 
     #[test]
     fn parts_shrink_with_the_room_and_leave_a_reserve() {

@@ -1,11 +1,11 @@
 //! Decides to which node a key is restored.
 
 use super::topology::set::FULL_COVERAGE;
-use crate::model::address::Target;
-use crate::model::cluster_nodes::SlotDirection;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::slots::SLOT_COUNT;
-use crate::shard::{Presence, Votes};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::SlotDirection;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::shard::{Presence, Votes};
 
 /// The slot of a key: CRC16 (XMODEM) of its hash tag, or of the whole key if it has none.
 pub fn compute_slot(key: &[u8]) -> u16 {

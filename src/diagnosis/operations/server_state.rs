@@ -1,9 +1,9 @@
 //! What a server must keep while an operation runs, so that its earlier replies still hold at the end.
 
-use crate::model::cluster_view::Member;
-use crate::model::formats::format_keys;
-use crate::model::info::{Info, sub_value};
-use crate::shard::{FLUSHES, is_loss};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::info::{Info, sub_value};
+use rce_cluster::shard::{FLUSHES, is_loss};
 
 /// What an operation relies on, in addition to the process of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! The decisions of the operations on the topology. Each is a pure function of a [`ClusterView`](crate::model::cluster_view::ClusterView).
+//! The decisions of the operations on the topology. Each is a pure function of a [`ClusterView`](rce_cluster::model::cluster_view::ClusterView).
 
 pub mod addresses;
 pub mod assign;

@@ -7,11 +7,11 @@ use itertools::Itertools;
 
 use super::annotations::{format_shared_annotations, format_unreachable_annotations};
 use super::format_duration;
-use crate::checks::{AlertRules, CHECKS, Check};
-use crate::model::check_limits::{Expect, Limits};
-use crate::model::finding::Severity;
-use crate::model::units;
 use crate::status::render_plain_text;
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::units;
+use rce_diagnosis::checks::{AlertRules, CHECKS, Check};
 
 /// The header of the file.
 const FILE_HEADER: &str = "\

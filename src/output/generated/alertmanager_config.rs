@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::alert_rules::alert_name;
 use super::receivers::Receivers;
-use crate::checks::{CHECKS, Check, find_check};
-use crate::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::{CHECKS, Check, find_check};
 
 /// The beginning of the example.
 const EXAMPLE_HEADER: &str = "\

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 
 use super::alert_rules::alert_name;
-use crate::checks::{CHECKS, Check};
-use crate::model::formats::join_first;
-use crate::model::grouping::group_by;
-use crate::model::markdown_escape::escape_markdown;
-use crate::model::units::format_duration;
-use crate::poll_result::AnalysisSettings;
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::markdown_escape::escape_markdown;
+use rce_cluster::model::units::format_duration;
+use rce_diagnosis::checks::{CHECKS, Check};
 
 /// The most clusters that a cell names for one value. The list at the end has all of them.
 const MAX_NAMED: usize = 5;

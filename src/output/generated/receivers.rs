@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::notification_templates::PREFIX;
-use crate::model::address::{Address, is_loopback};
-use crate::model::finding::Severity;
+use rce_cluster::model::address::{Address, is_loopback};
+use rce_cluster::model::finding::Severity;
 
 /// One service.
 pub struct Integration {

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
 use super::stats::emit_by_error_code;
 use super::{EmitSample, Metric, SampleValue};
-use crate::checks::failover::DOMAINS;
-use crate::model::cluster_view::Member;
-use crate::model::gap_reason::GapReason;
-use crate::poll_result::PollResult;
-use crate::trackers::requests::NodeRequests;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::gap_reason::GapReason;
+use rce_diagnosis::checks::failover::DOMAINS;
+use rce_trackers::requests::NodeRequests;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::counter(

@@ -2,7 +2,7 @@
 
 use super::SampleSource::{Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_cluster_info};
-use crate::model::node_snapshot::{BusDirection, BusLinks, NodeSnapshot};
+use rce_cluster::model::node_snapshot::{BusDirection, BusLinks, NodeSnapshot};
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::counter(

@@ -5,10 +5,10 @@ use std::iter::zip;
 
 use super::SampleSource::{Cluster, ClusterBy};
 use super::{EmitSample, Metric, SampleValue};
-use crate::alerts::{Alert, Message};
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::finding::CheckState;
-use crate::poll_result::PollResult;
+use rce_analysis::alerts::{Alert, Message};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::finding::CheckState;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(

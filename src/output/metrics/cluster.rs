@@ -2,13 +2,13 @@
 
 use super::SampleSource::{Cluster, ClusterBy, ClusterTime};
 use super::{EmitSample, Metric, SampleValue};
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::cluster_nodes::Role;
-use crate::model::event_log::TopologyChange;
-use crate::model::migration::MigrationMechanism;
-use crate::poll_result::PollResult;
-use crate::shard::Votes;
-use crate::trackers::migrations::SlotTransfer;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::event_log::TopologyChange;
+use rce_cluster::model::migration::MigrationMechanism;
+use rce_cluster::shard::Votes;
+use rce_trackers::migrations::SlotTransfer;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(

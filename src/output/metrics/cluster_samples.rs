@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::labels::{CommonLabels, SampleLabels, hash_label_values};
 use super::{EmitSample, Metric, MetricKind, SampleSource, SampleValue, SeriesSet, apply_scale};
-use crate::model::cluster_view::Member;
-use crate::model::info::{InfoLayout, parse_number};
-use crate::model::time::Now;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::info::{InfoLayout, parse_number};
+use rce_cluster::model::time::Now;
 
 /// Maximum number of samples per metric and node, which limits label values that nodes choose (commands, events, databases).
 /// Several times the number of commands of a server with all its modules.

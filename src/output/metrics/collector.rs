@@ -12,8 +12,8 @@ use prometheus_client::registry::Registry;
 
 use super::cluster_samples::{ClusterSamples, Duplicates};
 use super::{ExpositionFormat, FamilyName, Metric, SeriesSet, all_metrics, encode_sample};
-use crate::model::time::Now;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::time::Now;
 
 /// A row of the table of metrics, with its texts.
 struct Row {

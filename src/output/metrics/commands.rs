@@ -2,11 +2,11 @@
 
 use super::SampleSource::{KnownNodeBy, NodeBy};
 use super::{EmitSample, Metric, SampleValue};
-use crate::model::cluster_view::Member;
-use crate::model::info::parse_number;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::CallField;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::info::parse_number;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::CallField;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::counter(

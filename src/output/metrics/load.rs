@@ -2,9 +2,9 @@
 
 use super::SampleSource::{KnownNode, KnownNodeBy};
 use super::{Metric, SampleValue};
-use crate::model::cluster_view::Member;
-use crate::poll_result::PollResult;
-use crate::trackers::load::{Activity, TimeUse};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_trackers::load::{Activity, TimeUse};
 
 /// Number of commands of a node that have a series.
 const MAX_COMMANDS: usize = 7;

@@ -2,7 +2,7 @@
 
 use super::SampleSource::Node;
 use super::{Metric, SampleValue, from_info, from_info_equals, from_info_signed};
-use crate::model::eviction::Eviction;
+use rce_cluster::model::eviction::Eviction;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge("node_memory_used_bytes", "Memory allocated by the server", from_info("used_memory")),

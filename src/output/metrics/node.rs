@@ -2,9 +2,9 @@
 
 use super::SampleSource::{KnownNode, KnownNodeBy, Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info};
-use crate::model::cluster_view::{self, FailedSeed};
-use crate::model::node_snapshot::new_connections::ConnectionProbe;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::{self, FailedSeed};
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
 
 const UP: &str = "node_up";
 const QUERY_ERROR: &str = "node_ask_error";

@@ -2,12 +2,12 @@
 
 use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
 use super::{EmitSample, Metric, SampleValue};
-use crate::checks::{compute_fragmentation_limit, compute_gossip_limit};
-use crate::model::check_limits::Limits;
-use crate::model::cluster_view::Member;
-use crate::model::finding::{CheckState, Severity};
-use crate::poll_result::PollResult;
 use crate::status::check_report::compute_verdict;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{CheckState, Severity};
+use rce_diagnosis::checks::{compute_fragmentation_limit, compute_gossip_limit};
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(

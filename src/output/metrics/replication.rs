@@ -2,8 +2,8 @@
 
 use super::SampleSource::{KnownNode, Node, NodeBy};
 use super::{Metric, SampleValue, from_info, from_info_equals, from_info_milli};
-use crate::poll_result::PollResult;
-use crate::trackers::replication::{LagSource, ReplicationLag};
+use rce_analysis::poll_result::PollResult;
+use rce_trackers::replication::{LagSource, ReplicationLag};
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(

@@ -3,8 +3,8 @@
 
 use super::SampleSource::{Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info, from_info_micro, from_info_milli};
-use crate::model::error_codes::{CODES_OF_REQUESTS, to_public_code};
-use crate::model::node_snapshot::{Database, NodeSnapshot};
+use rce_cluster::model::error_codes::{CODES_OF_REQUESTS, to_public_code};
+use rce_cluster::model::node_snapshot::{Database, NodeSnapshot};
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(

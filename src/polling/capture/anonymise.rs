@@ -6,11 +6,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::meta::ClientError;
-use crate::commands::{CommandId, Replies};
-use crate::model::address::{Address, Target};
-use crate::model::errors::{QueryError, find_denied_user};
-use crate::model::info::sub_value;
-use crate::model::reply::Reply;
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::{QueryError, find_denied_user};
+use rce_cluster::model::info::sub_value;
+use rce_cluster::model::reply::Reply;
 
 /// Number of hexadecimal digits in node, shard, run and replication ids.
 const ID_DIGITS: usize = 40;

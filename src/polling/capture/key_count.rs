@@ -6,9 +6,9 @@ use std::fs;
 use std::path::Path;
 
 use super::{CaptureError, io_error, read_file};
-use crate::model::errors::{CommandError, CommandResult};
-use crate::model::node_snapshot::KeyCount;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::errors::{CommandError, CommandResult};
+use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::slots::SlotSet;
 
 const FILE: &str = "CLUSTER_COUNTKEYSINSLOT_all_nonzero.txt";
 

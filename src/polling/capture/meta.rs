@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::address::{Address, Target};
-use crate::model::errors::{ErrorCause, QueryError, released_texts};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::{ErrorCause, QueryError, released_texts};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Content of `_meta.json`. Unknown keys are ignored.
 #[derive(Debug, Default, Deserialize, Serialize)]

@@ -1,11 +1,11 @@
 use serde_json::json;
 
 use super::*;
-use crate::model::address::{Address, Target};
-use crate::model::errors::QueryError;
-use crate::model::node_snapshot::{CertificateExpiry, KeyCount};
-use crate::model::slots::SlotSet;
-use crate::parse::{ParseCache, parse_replies_with_cause};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::node_snapshot::{CertificateExpiry, KeyCount};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::parse::{ParseCache, parse_replies_with_cause};
 
 fn node(dir: &Path, meta: &str, files: &[(&str, &str)]) -> Replies {
     fs::create_dir(dir.join("m1")).unwrap();

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::bounded_read::{MIB, read_file};
-use crate::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
+use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
 
 /// Maximum size of a file with a user name or password.
 const MAX_SECRET_BYTES: u64 = MIB;

@@ -8,8 +8,8 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::paths::describe_path;
-use crate::checks::CHECKS;
-use crate::model::control_characters::replace_control_characters;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_diagnosis::checks::CHECKS;
 
 /// Number of errors or warnings that are shown.
 pub(super) const MAX_SHOWN: usize = 50;

@@ -9,7 +9,7 @@ use super::errors::{ConfigErrors, MAX_SHOWN, Origin, position};
 use super::stray_characters::find_stray_characters;
 use super::yaml::parse_yaml;
 use crate::bounded_read::{MIB, read_file};
-use crate::model::text_encoding::{NO_UTF8, convert_to_utf8};
+use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8};
 
 /// Maximum size of a configuration file.
 pub(super) const MAX_BYTES: u64 = 16 * MIB;

@@ -4,9 +4,9 @@ use super::errors::Report;
 use super::raw::{RawCluster, RawConfig, RawPoll, RawShard, RawStorage};
 use super::read::list_keys;
 use super::{Log, Tls, Web};
-use crate::checks::CheckSettings;
-use crate::model::check_limits::{Expect, Limits};
-use crate::model::service::FactSettings;
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::service::FactSettings;
+use rce_diagnosis::checks::CheckSettings;
 
 /// Names the right section in the errors about such keys.
 pub(super) fn explain_misplaced_keys(report: &mut Report) {

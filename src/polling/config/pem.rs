@@ -3,7 +3,7 @@
 use rustls::pki_types::pem::{Error, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-use crate::model::text_encoding::{convert_to_utf8, trim_pasted};
+use rce_cluster::model::text_encoding::{convert_to_utf8, trim_pasted};
 
 const DASHES: &str = "-----";
 

@@ -3,8 +3,8 @@
 use config::{Value, ValueKind};
 
 use super::errors::Report;
-use crate::model::text_encoding::trim_pasted;
-use crate::model::units::parse_number;
+use rce_cluster::model::text_encoding::trim_pasted;
+use rce_cluster::model::units::parse_number;
 
 /// Ratios that are no share of a whole: 2 and more can be meant as written.
 const FACTORS: [&str; 5] = [

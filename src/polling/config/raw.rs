@@ -15,11 +15,11 @@ use super::read::Keys;
 use super::seed::Seed;
 use super::tls_key::TlsKey;
 use super::{Log, LogFormat, Web};
-use crate::checks::CheckSettings;
-use crate::model::check_limits::{Expect, Limits};
-use crate::model::service::{FactSettings, SERVICES, Service};
-use crate::model::text_encoding::trim_pasted;
-use crate::model::units::{self, Text};
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::service::{FactSettings, SERVICES, Service};
+use rce_cluster::model::text_encoding::trim_pasted;
+use rce_cluster::model::units::{self, Text};
+use rce_diagnosis::checks::CheckSettings;
 
 #[derive(Default, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]

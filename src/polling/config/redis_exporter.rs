@@ -12,9 +12,9 @@ use super::credentials::is_same_secret;
 use super::errors::suggest;
 use super::paths::{NO_PATH, can_be_path};
 use super::seed::{Seed, resolve_lone_words};
-use crate::model::text_encoding::trim_pasted;
 use flags::{Counterpart, FLAGS, Flag};
 use password_file::PasswordFile;
+use rce_cluster::model::text_encoding::trim_pasted;
 
 /// Where the converted configuration expects the password.
 const PASSWORD_FILE: &str = "/etc/redis-cluster-exporter/password";

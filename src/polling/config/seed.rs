@@ -7,8 +7,8 @@ use percent_encoding::percent_decode_str;
 use secrecy::SecretString;
 
 use super::errors::suggest;
-use crate::model::address::{Address, AddressError, Target};
-use crate::model::text_encoding::trim_pasted;
+use rce_cluster::model::address::{Address, AddressError, Target};
+use rce_cluster::model::text_encoding::trim_pasted;
 
 /// The port of a seed that names none.
 const DEFAULT_PORT: u16 = 6379;

@@ -2,8 +2,8 @@
 
 use super::errors::Report;
 use super::{Config, ConfigErrors, PREFIX, Poll, Sources, load, read_values};
-use crate::model::formats::join_first;
-use crate::model::units::quote_value;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::units::quote_value;
 
 /// As [`load`]. But if `--cluster.name` is all that is given about a cluster, it selects that cluster of the file, whichever
 /// exporter watches it.

@@ -1,7 +1,7 @@
 //! Finds what a configuration picks up on its way through a web page, a chat or a word processor. Parsers take it for a part of
 //! a key or value, or fail at another place.
 
-use crate::model::text_encoding::is_invisible;
+use rce_cluster::model::text_encoding::is_invisible;
 
 /// The offset of the first such character in each line, with what to do about it.
 pub(super) fn find_stray_characters(text: &str) -> Vec<(usize, &'static str)> {

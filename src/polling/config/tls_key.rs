@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, Visitor};
 
 use super::Tls;
 use super::read::explain_text;
-use crate::model::units;
+use rce_cluster::model::units;
 
 /// The warning about `tls` without a value.
 pub(super) const AMBIGUOUS: &str = "no value, which meant off in 0.2.0 and on in 0.3.0: wanted true or false. TLS is tried, and \

@@ -60,7 +60,7 @@ impl Error for ReadError {
     }
 }
 
-/// Deserialises a value as it is. The functions of [`crate::model::units`] convert text into numbers.
+/// Deserialises a value as it is. The functions of [`rce_cluster::model::units`] convert text into numbers.
 pub(super) struct ValueReader<'a>(pub(super) &'a Value);
 
 impl<'de> Deserializer<'de> for ValueReader<'_> {

@@ -19,8 +19,8 @@ use super::file::ConfigFile;
 use super::origins::locate_errors;
 use super::read::{Directories, read as read_values};
 use super::tls_files::WatchedFiles;
-use crate::model::units::quote_value;
 use raw::{RawHeaders, RawWebConfig};
+use rce_cluster::model::units::quote_value;
 pub use tls::HTTP2;
 pub use users::Users;
 

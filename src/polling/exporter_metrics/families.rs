@@ -10,9 +10,9 @@ use prometheus_client::metrics::MetricType;
 use tokio::runtime::Handle;
 
 use super::{ClusterCounters, ExporterMetrics, LastReload, lock};
-use crate::metrics::{FamilyName, SampleValue, SeriesSet, encode_sample};
-use crate::model::errors::QueryError;
-use crate::model::time::WallClock;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::time::WallClock;
+use rce_output::metrics::{FamilyName, SampleValue, SeriesSet, encode_sample};
 
 /// A copy of all values at the time of a scrape.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::exporter_metrics::{ClusterCounters, ExporterMetrics};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Counts an HTTP connection as open until it is dropped.
 #[doc(hidden)]

@@ -7,17 +7,17 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 use super::redirected_clients::list_clients;
-use crate::commands::{CommandId, Replies};
-use crate::history::History;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::reply::Reply;
-use crate::parse::blocked_clients::{BlockedClients, ListFailure};
-use crate::parse::{ParseCache, parse_blocked_clients, parse_replies};
-use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
 use crate::system_clock;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::parse::{ParseCache, parse_blocked_clients, parse_replies};
 
 /// How long nothing may be written after the list. Some services block each write for milliseconds, until it is durable.
 const CONFIRMATION_TIME: Duration = Duration::from_millis(250);

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::model::cluster_view::ClusterView;
-use crate::model::errors::QueryError;
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::log_message;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::log_message;
 
 /// Logs what has changed since the `previous` poll.
 pub(super) fn log_changes(previous: Option<&ClusterView>, result: &PollResult) {

@@ -20,16 +20,16 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::concurrency_limit::ConcurrencyLimit;
 use super::nodes::PolledNodes;
 use super::probe_runner::ProbeRunner;
-use crate::commands::CommandId;
 use crate::config::Poll;
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::new_connections::ConnectionProbe;
-use crate::model::replying_node::Node;
-use crate::model::time::WallTime;
 use crate::query::{Connector, Probe, ProbeResult, find_hidden_lack_of_files};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::time::WallTime;
 
 /// Runs the probes of one cluster, and keeps their results.
 pub(super) struct Prober {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use crate::dns::Resolver;
-use crate::model::address::Address;
-use crate::model::cluster_view::ClusterView;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// Names that are resolved at the same time.
 const MAX_LOOKUPS: usize = 32;

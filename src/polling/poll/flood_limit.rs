@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Number of messages about one thing that are written at once, and the time for which that number counts.
 const MAX_MESSAGES: u64 = 4;

@@ -7,10 +7,10 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 
-use crate::model::address::Target;
-use crate::model::time::MonotonicTime;
 use crate::query::{Connector, NodeClient, PingId, SharedConnection};
 use crate::system_clock::now;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Limits the further connections of all clusters.
 static CONNECTIONS: Semaphore = Semaphore::const_new(192);

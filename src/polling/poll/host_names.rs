@@ -12,11 +12,11 @@ use tokio::task::JoinSet;
 use super::Poller;
 use crate::config::Cluster;
 use crate::dns::Resolver;
-use crate::history::History;
-use crate::model::address::Address;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::time::MonotonicTime;
+use rce_analysis::history::History;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Lookups of one cluster at the same time.
 const MAX_LOOKUPS: usize = 8;

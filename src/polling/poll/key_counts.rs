@@ -16,18 +16,18 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
 
-use crate::commands::Replies;
-use crate::model::address::Target;
-use crate::model::cluster_nodes::{ClusterNodes, NodeId};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::{CommandError, QueryError};
-use crate::model::node_snapshot::KeyCount;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
-use crate::poll_result::PollResult;
 use crate::query::{Connector, KeyCountError, NodeClient};
 use crate::schedule::{RETRY_AFTER_REFUSAL, Schedule};
 use crate::system_clock::now;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::{CommandError, QueryError};
+use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Slots that are counted in one pipeline: some 60 µs of server time.
 const SLOTS_PER_PIPELINE: usize = 256;

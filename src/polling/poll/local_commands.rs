@@ -3,7 +3,7 @@
 
 use super::Poller;
 use crate::config::{Cluster, Tls};
-use crate::model::cluster_view::tls_options::TlsOptions;
+use rce_cluster::model::cluster_view::tls_options::TlsOptions;
 
 impl Poller {
     /// Makes the commands in the results connect with the TLS settings of `cluster`.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::address::{AddressTranslator, Target};
-use crate::model::cluster_view::ClusterView;
+use rce_cluster::model::address::{AddressTranslator, Target};
+use rce_cluster::model::cluster_view::ClusterView;
 
 #[derive(Default)]
 pub(super) struct NewAddresses {

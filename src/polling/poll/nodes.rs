@@ -13,18 +13,18 @@ use itertools::izip;
 use super::concurrency_limit::ConcurrencyLimit;
 use super::pings::PingedNode;
 use super::worker::{MAX_NODES_INLINE, Worker};
-use crate::commands::{ClassifiedReplies, CommandId};
 use crate::config::Poll;
-use crate::history::History;
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::pings::Pings;
-use crate::parse::{ParseCache, add_growing_replies};
-use crate::poll_result::{self, PollResult};
 use crate::query::{Connector, GRACE, LOOK_INTERVAL, NodeClient, OpenWait};
 use crate::schedule::{Schedule, TableChanges};
-use crate::trackers::requests::serves_clients;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, PollResult};
+use rce_cluster::commands::{ClassifiedReplies, CommandId};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::pings::Pings;
+use rce_cluster::parse::{ParseCache, add_growing_replies};
+use rce_trackers::requests::serves_clients;
 
 /// Nodes that are queried for large replies at the same time.
 const LARGE_REPLIES_AT_ONCE: usize = 8;

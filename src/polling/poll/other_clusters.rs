@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Longest time between two polls that get all other clusters. The history forgets a cluster that it has not seen for a day.
 const COMPLETE_LIST_SECONDS: f64 = 600.0;

@@ -4,8 +4,8 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use crate::model::time::OwnPause;
 use crate::system_clock::now;
+use rce_cluster::model::time::OwnPause;
 
 /// Time between two looks at the clock. Most polls are over before the first.
 const TICK: Duration = Duration::from_millis(20);

@@ -13,10 +13,10 @@ use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 
 use super::further_pings::{FurtherPings, WATCH_TIME};
-use crate::model::address::Target;
-use crate::model::time::MonotonicTime;
 use crate::query::{Connector, SharedConnection};
 use crate::system_clock::now;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Microseconds between two ticks. They do not divide a second, so that a scheduled job does not always fall between two PINGs.
 const TICK: u64 = 230_000;

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::flood_limit::FloodLimit;
-use crate::alerts::{Alert, AlertPlace};
-use crate::incidents::Incident;
-use crate::model::event_log::restart::RestartSign;
-use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::event_log::{Event, LoggedEvent};
-use crate::model::finding::{Severity, Subject};
-use crate::model::formats::join_first;
-use crate::model::log_message;
-use crate::model::time::WallClock;
-use crate::poll_result::PollResult;
+use rce_analysis::alerts::{Alert, AlertPlace};
+use rce_analysis::incidents::Incident;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::event_log::restart::RestartSign;
+use rce_cluster::model::event_log::setting_event::SettingEvent;
+use rce_cluster::model::event_log::{Event, LoggedEvent};
+use rce_cluster::model::finding::{Severity, Subject};
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::log_message;
+use rce_cluster::model::time::WallClock;
 
 /// Number of nodes that one message names.
 const MAX_NODES: usize = 20;

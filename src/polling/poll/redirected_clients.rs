@@ -5,21 +5,21 @@ use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
-use crate::checks::ExtraQuery;
-use crate::checks::Note;
-use crate::history::History;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::model::errors::QueryError;
-use crate::model::finding::{Finding, Subject};
-use crate::model::reply::Reply;
-use crate::parse::blocked_clients::ListFailure;
-use crate::parse::client_list::RedirectedClients;
-use crate::parse::parse_redirected_clients;
-use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
-use crate::trackers::counter_rates::Counter;
-use crate::trackers::failover::{ClientListResult, MIN_REDIRECTS};
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::{Finding, Subject};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::blocked_clients::ListFailure;
+use rce_cluster::parse::client_list::RedirectedClients;
+use rce_cluster::parse::parse_redirected_clients;
+use rce_diagnosis::checks::ExtraQuery;
+use rce_diagnosis::checks::Note;
+use rce_trackers::counter_rates::Counter;
+use rce_trackers::failover::{ClientListResult, MIN_REDIRECTS};
 
 /// Connections above which a node is not queried: the command blocks it for longer with each of them.
 const MAX_CLIENTS: u64 = 10_000;

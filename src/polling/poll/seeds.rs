@@ -13,13 +13,13 @@ use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
 
-use crate::commands::{ClassifiedReplies, Replies};
 use crate::config::Cluster;
 use crate::dns::Resolver;
-use crate::model::address::{Address, Target};
-use crate::model::cluster_view::{ClusterView, SeedAddress};
-use crate::model::errors::QueryError;
 use crate::system_clock::now;
+use rce_cluster::commands::{ClassifiedReplies, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_view::{ClusterView, SeedAddress};
+use rce_cluster::model::errors::QueryError;
 
 /// A configured seed and its addresses.
 struct ResolvedSeed {
@@ -196,9 +196,9 @@ mod tests {
 
     use super::*;
     use crate::config::Credentials;
-    use crate::model::check_limits::{Expect, Limits};
-    use crate::model::service::ServiceSettings;
-    use crate::model::time::MonotonicTime;
+    use rce_cluster::model::check_limits::{Expect, Limits};
+    use rce_cluster::model::service::ServiceSettings;
+    use rce_cluster::model::time::MonotonicTime;
 
     const HANGS: Duration = Duration::from_secs(60);
 

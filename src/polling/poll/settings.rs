@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::config::Cluster;
-use crate::model::address::AddressTranslator;
-use crate::poll_result::AnalysisSettings;
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::model::address::AddressTranslator;
 
 /// The settings of a configured cluster that parsing and checks need.
 pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSettings {

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::slot_statistics::{self, StatisticsByNode};
 use super::{Poller, redirected_clients};
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::time::MonotonicTime;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
 
 impl Poller {
     /// Makes the next key count of a node due now.

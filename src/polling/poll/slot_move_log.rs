@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::log_message;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::log_message;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds without a change after which the sum is logged, and the longest time for which it is held back.
 const QUIET_SECONDS: f64 = 30.0;
@@ -75,7 +75,7 @@ impl SlotMoveLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::cluster_nodes::NodeId;
+    use rce_cluster::model::cluster_nodes::NodeId;
 
     #[test]
     fn reshard_has_two_lines_for_each_node_that_add_up_to_its_slots() {

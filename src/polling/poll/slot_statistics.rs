@@ -9,15 +9,15 @@ use futures_util::{StreamExt, stream};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::checks::ExtraQuery;
-use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::SlotStat;
-use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
 use crate::schedule::Schedule;
 use crate::system_clock::now;
-use crate::trackers::load::{HotSlot, find_hot_slots};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::SlotStat;
+use rce_diagnosis::checks::ExtraQuery;
+use rce_trackers::load::{HotSlot, find_hot_slots};
 
 /// Time between the two readings that are compared.
 const TIME_BETWEEN_READINGS: Duration = Duration::from_secs(3);

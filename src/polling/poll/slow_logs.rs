@@ -6,19 +6,19 @@ use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
-use crate::commands::CommandId;
-use crate::history::History;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::model::errors::QueryError;
-use crate::model::reply::Reply;
-use crate::model::time::MonotonicTime;
-use crate::parse::parse_slow_log;
-use crate::parse::slow_log::{SlowLog, SlowLogFailure};
-use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
 use crate::schedule::RETRY_AFTER_REFUSAL;
 use crate::system_clock::now;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::parse_slow_log;
+use rce_cluster::parse::slow_log::{SlowLog, SlowLogFailure};
 
 /// Logs that are read at the same time.
 const MAX_LOGS: usize = 64;

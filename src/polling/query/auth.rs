@@ -5,8 +5,8 @@ use redis::RedisConnectionInfo;
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::config::{Credentials, Secret, describe_path, find_secret_mistake, trim_line};
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::reply::Reply;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::reply::Reply;
 
 /// The login of a new connection.
 pub(super) struct Login {

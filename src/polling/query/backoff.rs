@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::model::errors::ClassifiedError;
+use rce_cluster::model::errors::ClassifiedError;
 
 /// The longest pause.
 const LONGEST: Duration = Duration::from_secs(10);

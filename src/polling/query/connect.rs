@@ -25,9 +25,9 @@ use super::tls_fallback::TlsFallback;
 use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
-use crate::model::address::{Address, Target};
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::node_snapshot::CertificateExpiry;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::CertificateExpiry;
 
 /// An idle connection sends a keepalive probe after this long, so that a firewall neither forgets it nor leaves a dead one
 /// open.

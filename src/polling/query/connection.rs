@@ -10,14 +10,14 @@ use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
 use super::request::{Request, Timing};
-use crate::commands::CommandId;
 use crate::config::Cluster;
-use crate::model::errors::{ClassifiedError, QueryError};
-use crate::model::node_snapshot::CertificateExpiry;
-use crate::model::reply::Reply;
-use crate::model::time::WallTime;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::errors::{ClassifiedError, QueryError};
+use rce_cluster::model::node_snapshot::CertificateExpiry;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::WallTime;
 
 /// Without probes, a connection whose certificate expires soon is replaced after this long.
 const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);

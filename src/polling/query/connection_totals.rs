@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::model::address::Target;
-use crate::model::error_codes::NOPERM;
-use crate::model::node_snapshot::CertificateExpiry;
-use crate::model::reply::Reply;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::error_codes::NOPERM;
+use rce_cluster::model::node_snapshot::CertificateExpiry;
+use rce_cluster::model::reply::Reply;
 
 /// The totals of one node.
 #[derive(Clone, Copy, Debug, Default)]

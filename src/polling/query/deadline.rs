@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout_at;
 
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 
 /// A step of a query at which its time can run out.
 #[derive(Clone, Copy, Debug)]

@@ -6,9 +6,9 @@ use super::excerpt::excerpt;
 use super::protocol_detection::{is_tls_record, tls_port_error};
 use super::reply_reader::Received;
 use super::tls::classify_tls_error;
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::plural::{format_count, format_count_with};
-use crate::model::reply::Reply;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::plural::{format_count, format_count_with};
+use rce_cluster::model::reply::Reply;
 
 /// The reason. With `has_password` the request held a password, which must not get into a log by way of a server that
 /// repeats its input.

@@ -1,7 +1,7 @@
 //! Short forms of replies, for error messages.
 
-use crate::model::plural::format_count_with;
-use crate::model::reply::Reply;
+use rce_cluster::model::plural::format_count_with;
+use rce_cluster::model::reply::Reply;
 
 /// Bytes that are shown of a reply.
 const LENGTH: usize = 64;

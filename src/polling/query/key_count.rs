@@ -1,10 +1,10 @@
 //! Counts of keys, from the replies to DBSIZE and CLUSTER COUNTKEYSINSLOT.
 
 use super::request::Responses;
-use crate::commands::{CommandId, CommandReply};
-use crate::model::errors::QueryError;
-use crate::model::node_snapshot::KeyCount;
-use crate::model::reply::Reply;
+use rce_cluster::commands::{CommandId, CommandReply};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::reply::Reply;
 
 /// Why keys could not be counted.
 #[derive(Clone, Debug)]

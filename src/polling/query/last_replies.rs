@@ -1,9 +1,9 @@
 //! The last reply to each command on one connection. It stands in for a new one until the command is sent again.
 
-use crate::commands::{COMMANDS, CommandId, CommandReply, Frequency, Need};
-use crate::model::reply::Reply;
-use crate::model::time::MonotonicTime;
 use crate::schedule::RETRY_AFTER_REFUSAL;
+use rce_cluster::commands::{COMMANDS, CommandId, CommandReply, Frequency, Need};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The last replies on one connection, by command.
 #[derive(Default)]

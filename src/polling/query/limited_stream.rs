@@ -9,7 +9,7 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::reply_reader::{ByteStream, Received};
-use crate::model::reply::{DecodeError, Reply, ReplyDecoder};
+use rce_cluster::model::reply::{DecodeError, Reply, ReplyDecoder};
 
 /// Bytes that a node may send to a probe.
 const SIZE_LIMIT: usize = 64 << 10;

@@ -6,9 +6,9 @@ use super::auth::{Login, check_auth};
 use super::connect::Connector;
 use super::deadline::Deadline;
 use super::reply_reader::ByteStream;
-use crate::model::address::Target;
-use crate::model::errors::{ClassifiedError, QueryError};
-use crate::model::reply::Reply;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::errors::{ClassifiedError, QueryError};
+use rce_cluster::model::reply::Reply;
 
 impl Connector {
     /// Opens a stream, and sends nothing. The kernel closes it if sent bytes are not acknowledged within `write_timeout`.

@@ -17,15 +17,15 @@ use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
 use super::request::Responses;
 use super::shared_connection::SharedConnection;
-use crate::commands::{ClassifiedReplies, CommandId, Replies};
-use crate::model::address::Target;
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::node_snapshot::{KeyCount, SlotStat};
-use crate::model::reply::Reply;
-use crate::model::slots::SLOT_COUNT;
-use crate::parse::parse_slot_stats;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
+use rce_cluster::commands::{ClassifiedReplies, CommandId, Replies};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::parse::parse_slot_stats;
 
 /// Slots in one request for statistics.
 const SLOTS_PER_REQUEST: u16 = 2048;

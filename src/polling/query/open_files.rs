@@ -10,7 +10,7 @@ use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
 use tokio::net::{TcpSocket, UnixSocket};
 
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 
 /// Descriptors that are reserved, unless that is more than a quarter of the limit.
 const RESERVED: u64 = 32;

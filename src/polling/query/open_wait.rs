@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
-use crate::model::node_snapshot::pings::{Scope, Wait};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Time between two looks for a late reply.
 pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(10);

@@ -16,8 +16,8 @@ use tokio::time::{sleep, timeout};
 
 use super::deadline::{Deadline, Step};
 use crate::config::{PasswordProgram, decode_secret};
-use crate::model::control_characters::replace_control_characters;
-use crate::model::errors::{ClassifiedError, QueryError};
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::errors::{ClassifiedError, QueryError};
 
 /// How long a password is used for new connections. The shortest tokens of cloud services are valid for 15 minutes.
 const LIFETIME: Duration = Duration::from_secs(600);

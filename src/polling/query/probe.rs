@@ -14,10 +14,10 @@ use super::deadline::{Deadline, Step};
 use super::disconnect_reason::disconnect_reason;
 use super::limited_stream::{LimitedStream, Recording};
 use super::request::{command, shorten_error};
-use crate::commands::CommandId;
-use crate::model::address::Target;
-use crate::model::errors::{ClassifiedError, QueryError};
-use crate::model::reply::Reply;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::errors::{ClassifiedError, QueryError};
+use rce_cluster::model::reply::Reply;
 
 /// The time from the start of the connection to the last reply, or why the node did not take it.
 pub(crate) type ProbeResult = Result<Duration, ClassifiedError>;

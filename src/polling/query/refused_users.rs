@@ -2,11 +2,11 @@
 //! command is not repeated on the same connection, and on a new one only after an hour.
 
 use super::last_replies::LastReplies;
-use crate::commands::{CommandId, CommandReply, Replies};
-use crate::model::errors::QueryError;
-use crate::model::reply::Reply;
-use crate::model::time::MonotonicTime;
 use crate::schedule::RETRY_AFTER_REFUSAL;
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The last reply of a node to ACL USERS, if that was a refusal.
 #[derive(Default)]

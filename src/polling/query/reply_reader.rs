@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
-use crate::model::reply::{DecodeError, Reply, ReplyDecoder};
+use rce_cluster::model::reply::{DecodeError, Reply, ReplyDecoder};
 
 /// Size of the read buffer. The replies of an ordinary poll in a cluster of 50 nodes fit into it.
 const BUFFER: usize = 16 << 10;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::auth::{Login, check_auth};
 use super::excerpt::describe;
-use crate::commands::{CommandId, CommandReply, QUERIED_SETTINGS};
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::reply::Reply;
-use crate::model::time::MonotonicTime;
+use rce_cluster::commands::{CommandId, CommandReply, QUERIED_SETTINGS};
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The name under which servers list the exporter's connections.
 const CLIENT_NAME: &str = "redis-cluster-exporter";

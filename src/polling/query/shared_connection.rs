@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::connection::{Connection, PingState};
 use super::open_wait::{OpenWait, RoundTrip};
-use crate::model::node_snapshot::pings::{Scope, Wait};
-use crate::model::time::MonotonicTime;
 use crate::system_clock::now;
+use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Delay from which a wait may be a stall.
 const LONG_DELAY: Duration = Duration::from_millis(180);

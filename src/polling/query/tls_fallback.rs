@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use super::protocol_detection::PLAIN_PORT;
 use crate::config::{Cluster, Credentials};
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::log_message;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::log_message;
 
 /// Whether new connections to the nodes of one cluster leave out TLS. What one server has shown holds for the others until one of
 /// them shows the opposite, because finding out takes half of the timeout.

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use crate::model::cluster_nodes::Role;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::slots::SlotSet;
 
 /// Returns the positions of these nodes, with the claimants of the same slots next to each other. Conflicts about the `confirmed`
 /// slots need no further reading.

@@ -7,8 +7,8 @@
 //! 2. Reachable nodes without a known reply, as after a restart.
 //! 3. Nodes that were not queried since the last slow poll, the longest ago first.
 
-use crate::model::errors::{CommandError, QueryError};
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::errors::{CommandError, QueryError};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// In clusters of up to this many nodes, every slow poll queries all of them.
 const SMALL_CLUSTER_UP_TO: usize = 8;

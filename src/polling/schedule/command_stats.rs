@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use crate::model::cluster_nodes::Role;
-use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, Replication};
-use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{count_growth, measure_growth};
-use crate::trackers::load::ThreadTime;
+use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::node_snapshot::{ClusterInfo, NodeSnapshot, Replication};
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::counters::{count_growth, measure_growth};
+use rce_trackers::load::ThreadTime;
 
 /// Time for which the counts are read after the last error, and after the first reply of a node. It exceeds the window in which
 /// requests are judged, so the last reply shows a whole window without errors.

@@ -18,10 +18,10 @@ use std::time::Duration;
 
 use itertools::{EitherOrBoth, Itertools};
 
-use crate::model::address::Target;
-use crate::model::cluster_nodes::{ClusterNodes, FailureFlag, NodeId, NodeRow, Role};
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::{ClusterNodes, FailureFlag, NodeId, NodeRow, Role};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// In clusters of up to this many nodes, every poll queries all tables. At 100 nodes a table costs the server 0.25 ms.
 const LARGE_CLUSTER_ABOVE: usize = 200;
@@ -198,7 +198,10 @@ mod tests {
     #[test]
     fn texts_name_the_limits() {
         let help = |name| {
-            crate::metrics::all_metrics().find(|row| row.name == name).map(|row| row.help).unwrap_or_default()
+            rce_output::metrics::all_metrics()
+                .find(|row| row.name == name)
+                .map(|row| row.help)
+                .unwrap_or_default()
         };
         let (nodes, minutes) =
             (format!("{LARGE_CLUSTER_ABOVE} nodes"), format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60));

@@ -1,12 +1,12 @@
 //! Finds the login of the person, and explains how to give one.
 
 use super::{Access, PASSWORD_FILE};
-use crate::config::{Credentials, Secret};
 use crate::connection::{Connection, Consent};
 use crate::error::RepairError;
-use crate::model::address::Target;
-use crate::model::shell_quote::quote_for_shell;
 use crate::terminal::Terminal;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_polling::config::{Credentials, Secret};
 
 impl Access {
     /// Whether the login is that of the configuration.

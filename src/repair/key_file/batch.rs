@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::io::Write;
 
-use crate::model::formats::format_keys;
 use crate::pipeline::pack_command;
+use rce_cluster::model::formats::format_keys;
 
 /// The text of the first command of a file, before the version of its format.
 pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";

@@ -7,12 +7,12 @@ use std::path::Path;
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end};
 use super::resp_reader::{ReadError, RespReader};
 use crate::error::{RepairError, Result};
-use crate::model::info::parse_digits;
-use crate::model::slots::SlotSet;
-use crate::operations::key_access::BATCH_BYTES;
-use crate::operations::origin::Origin;
-use crate::operations::routes::compute_slot;
 use crate::terminal::{Progress, Terminal};
+use rce_cluster::model::info::parse_digits;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::key_access::BATCH_BYTES;
+use rce_diagnosis::operations::origin::Origin;
+use rce_diagnosis::operations::routes::compute_slot;
 
 /// The most keys in one batch.
 const BATCH_KEYS: usize = 4096;

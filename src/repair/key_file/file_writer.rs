@@ -12,11 +12,11 @@ use tokio::io::AsyncWriteExt;
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end, pack_restores};
 use super::free_space::{check_space, measure_state};
 use crate::error::{RepairError, Result};
-use crate::model::formats::format_keys;
-use crate::operations::origin::Origin;
 use crate::pipeline::pack_command;
-use crate::run::output::print_error;
-use crate::system_clock::wall_time;
+use rce_cluster::model::formats::format_keys;
+use rce_daemon::run::output::print_error;
+use rce_diagnosis::operations::origin::Origin;
+use rce_polling::system_clock::wall_time;
 
 /// The most bytes that are written without a look at the free space.
 const CHUNK_BYTES: usize = 512 << 10;

@@ -4,8 +4,8 @@ use std::io;
 use std::os::fd::AsFd;
 use std::path::Path;
 
-use crate::model::formats::format_bytes;
-use crate::storage::STATE_ENDING;
+use rce_cluster::model::formats::format_bytes;
+use rce_daemon::storage::STATE_ENDING;
 
 /// Bytes that always stay free, unless that is more than a quarter of the volume.
 const MARGIN: u64 = 16 << 20;

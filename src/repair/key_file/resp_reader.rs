@@ -6,7 +6,7 @@ use flate2::Crc;
 use tokio::fs::File;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::model::reply::{Reply, ReplyDecoder};
+use rce_cluster::model::reply::{Reply, ReplyDecoder};
 
 /// Bytes that are read at once.
 const BUFFER: usize = 512 << 10;

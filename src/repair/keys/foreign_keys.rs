@@ -4,15 +4,17 @@ use itertools::Itertools;
 
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
-use crate::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
-use crate::model::formats::format_keys;
-use crate::model::info::Info;
-use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::model::reply::Reply;
-use crate::model::slots::SlotSet;
-use crate::operations::key_access::{find_owners, find_readable_slots, hides_foreign_keys, list_databases};
-use crate::parse::parse_single_table;
 use crate::session::Session;
+use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::parse::parse_single_table;
+use rce_diagnosis::operations::key_access::{
+    find_owners, find_readable_slots, hides_foreign_keys, list_databases,
+};
 
 /// Slots that are counted in one pipeline, and those that are searched in one transaction. A full node must not evict keys for it.
 const SLOTS_AT_ONCE: usize = 512;

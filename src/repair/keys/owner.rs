@@ -6,15 +6,15 @@ use tokio::sync::Mutex;
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::{SavedKey, pack_restores};
-use crate::model::info::Info;
-use crate::model::reply::Reply;
-use crate::operations::decision::Refusal;
-use crate::operations::key_access::BATCH_BYTES;
-use crate::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
 use crate::pipeline::Pipeline;
-use crate::shard::MemoryUse;
-use crate::system_clock::wall_time;
 use crate::terminal::Terminal;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::shard::MemoryUse;
+use rce_diagnosis::operations::decision::Refusal;
+use rce_diagnosis::operations::key_access::BATCH_BYTES;
+use rce_diagnosis::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
+use rce_polling::system_clock::wall_time;
 
 /// Error codes of a server that may take the key later, or that no longer has its slot.
 const PASSING_ERRORS: [&str; 9] =

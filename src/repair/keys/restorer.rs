@@ -13,12 +13,12 @@ use tokio::sync::Mutex;
 use super::owner::{Outcome, Owner};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::{Batch, SavedKey};
-use crate::model::address::Target;
-use crate::model::reply::Reply;
-use crate::operations::routes::{Route, Routes, compute_slot, list_owners_awaiting_coverage};
-use crate::operations::topology::set::FULL_COVERAGE;
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::reply::Reply;
+use rce_diagnosis::operations::routes::{Route, Routes, compute_slot, list_owners_awaiting_coverage};
+use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
 use receipts::Receipts;
 pub(crate) use tally::Tally;
 

@@ -7,16 +7,16 @@ use itertools::Itertools;
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT, VALUE_LIMIT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::{Batch, SavedKey, quote_key};
-use crate::model::errors::QueryError;
-use crate::model::formats::format_bytes;
-use crate::model::info::Info;
-use crate::model::reply::Reply;
-use crate::model::server_version::Feature;
-use crate::model::slots::SlotSet;
-use crate::operations::key_access::{choose_batch_bytes, list_databases};
-use crate::operations::routes::compute_slot;
 use crate::pipeline::Pipeline;
 use crate::terminal::Terminal;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::key_access::{choose_batch_bytes, list_databases};
+use rce_diagnosis::operations::routes::compute_slot;
 
 /// DUMP of a key with so many bytes of memory can block a server for a second or more.
 const HUGE_KEY_BYTES: u64 = 32 << 20;

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use crate::error::Result;
 use crate::key_file::file_reader::KeyReader;
-use crate::model::address::Target;
-use crate::model::cluster_view::Member;
-use crate::model::formats::{format_keys, format_with_commas};
-use crate::model::reply::Reply;
-use crate::operations::arguments::{Operation, Restore};
 use crate::session::Session;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::formats::{format_keys, format_with_commas};
+use rce_cluster::model::reply::Reply;
+use rce_diagnosis::operations::arguments::{Operation, Restore};
 
 /// Prints how many of the `keys` of a file their primary lacks, and the command that restores them.
 pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64, node: Option<&Member>) {

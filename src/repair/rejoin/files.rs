@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use super::decision::offer_restore;
 use crate::error::{RepairError, Result};
 use crate::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::formats::format_keys;
-use crate::operations::arguments::{Rejoin, Restore};
-use crate::operations::nodes::find_target;
-use crate::operations::rejoin::list_newest_first;
 use crate::save;
 use crate::session::Session;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::formats::format_keys;
+use rce_diagnosis::operations::arguments::{Rejoin, Restore};
+use rce_diagnosis::operations::nodes::find_target;
+use rce_diagnosis::operations::rejoin::list_newest_first;
 
 /// The file for one node. `wanted` is the name of an earlier file, which it takes when it is complete.
 pub(super) struct NodeFile {

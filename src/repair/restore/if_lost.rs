@@ -3,8 +3,8 @@
 use crate::error::{RepairError, Result};
 use crate::key_file::file_reader::Contents;
 use crate::session::Session;
-use crate::shard::{SinceCopy, find_loss_proof};
-use crate::system_clock::wall_time;
+use rce_cluster::shard::{SinceCopy, find_loss_proof};
+use rce_polling::system_clock::wall_time;
 
 /// Judges the keys that were read so far. Prints the proof of their loss, or else returns the result of the run.
 pub(super) async fn find_reason_to_skip(

@@ -2,11 +2,11 @@
 
 use crate::key_file::file_reader::Contents;
 use crate::keys::foreign_keys::count_keys_in;
-use crate::model::cluster_view::Member;
-use crate::model::formats::format_keys;
-use crate::model::slots::SlotSet;
-use crate::operations::origin::Origin;
 use crate::session::Session;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::origin::Origin;
 
 /// The origin of a file, if that is another cluster.
 pub(super) fn find_foreign_origin<'a>(session: &Session, contents: &'a Contents) -> Option<&'a Origin> {

@@ -3,11 +3,11 @@
 use super::Session;
 use crate::connection::Connection;
 use crate::error::Result;
-use crate::model::info::Info;
-use crate::operations::arguments::{Operation, Repair};
-use crate::operations::nodes::{find_node, parse_target};
-use crate::operations::origin::{Origin, describe_cluster, is_in_other_cluster};
-use crate::system_clock::wall_time;
+use rce_cluster::model::info::Info;
+use rce_diagnosis::operations::arguments::{Operation, Repair};
+use rce_diagnosis::operations::nodes::{find_node, parse_target};
+use rce_diagnosis::operations::origin::{Origin, describe_cluster, is_in_other_cluster};
+use rce_polling::system_clock::wall_time;
 
 impl Session {
     /// Refuses a call whose receivers and seeds are not all in the cluster of the newest poll.

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use super::Session;
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
-use crate::model::address::Target;
-use crate::model::formats::format_keys;
-use crate::model::info::Info;
-use crate::operations::server_state::{Reliance, ServerState};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::info::Info;
+use rce_diagnosis::operations::server_state::{Reliance, ServerState};
 
 /// The watched servers, each with its state when the operation began to rely on it.
 pub(super) type Watched = BTreeMap<Target, (ServerState, Reliance)>;

@@ -11,7 +11,7 @@ use tokio::sync::{
 use super::Session;
 use crate::access::Access;
 use crate::error::{RepairError, Result};
-use crate::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// The most calls that read or write keys at the same time. Each needs memory for its buffers and for its largest key.
 const MAX_TRANSFERS: usize = 3;

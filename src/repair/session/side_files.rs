@@ -7,9 +7,9 @@ use super::Session;
 use crate::error::Result;
 use crate::key_file::batch::SavedKey;
 use crate::key_file::file_writer::KeyWriter;
-use crate::model::formats::format_keys;
-use crate::operations::arguments::{Operation, Restore};
-use crate::operations::origin::Origin;
+use rce_cluster::model::formats::format_keys;
+use rce_diagnosis::operations::arguments::{Operation, Restore};
+use rce_diagnosis::operations::origin::Origin;
 
 /// The files of one run.
 #[derive(Default)]

@@ -8,12 +8,12 @@ use itertools::Itertools;
 use super::Session;
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
-use crate::model::address::Target;
-use crate::model::cluster_view::Member;
-use crate::model::shell_quote::quote_for_shell;
-use crate::model::slots::SlotSet;
-use crate::operations::key_access::{find_arriving_slots, find_importing_slots};
-use crate::run::output::print_error;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::model::slots::SlotSet;
+use rce_daemon::run::output::print_error;
+use rce_diagnosis::operations::key_access::{find_arriving_slots, find_importing_slots};
 
 /// How often a refused undoing is repeated, and after which pause.
 const UNDO_REPEATS: u32 = 15;

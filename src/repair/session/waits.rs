@@ -8,15 +8,15 @@ use tokio::time::sleep;
 use super::Session;
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::QueryError;
-use crate::model::formats::{format_bytes, join_first};
-use crate::model::info::Info;
-use crate::operations::decision::Refusal;
-use crate::operations::nodes::{find_target, is_host_name, parse_target};
 use crate::terminal::Progress;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::formats::{format_bytes, join_first};
+use rce_cluster::model::info::Info;
+use rce_diagnosis::operations::decision::Refusal;
+use rce_diagnosis::operations::nodes::{find_target, is_host_name, parse_target};
 
 /// How long a server that was just started may take to reply, or to load more of its data.
 pub(crate) const NODE_WAIT: Duration = Duration::from_secs(15);

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use super::Session;
-use crate::config::Sources;
 use crate::error::RepairError;
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::operator::EXPORTER;
-use crate::model::shell_quote::quote_for_shell;
-use crate::operations::arguments::{Assign, Operation, Repair};
-use crate::operations::nodes::find_node;
-use crate::run::output::print_error;
-use crate::shard::{Promotion, check_promotion, failover_candidates};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::operator::EXPORTER;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::shard::{Promotion, check_promotion, failover_candidates};
+use rce_daemon::run::output::print_error;
+use rce_diagnosis::operations::arguments::{Assign, Operation, Repair};
+use rce_diagnosis::operations::nodes::find_node;
+use rce_polling::config::Sources;
 
 /// The only general flag without a value.
 const SWITCH: &str = "--cluster.tls.insecure-skip-verify";

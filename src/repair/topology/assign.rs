@@ -4,12 +4,12 @@ use super::census::take_census;
 use super::plans::{find_absent, run_plan};
 use super::servers::read_server;
 use crate::error::Result;
-use crate::model::server_version::Feature;
-use crate::operations::arguments::Assign;
-use crate::operations::nodes::parse_target;
-use crate::operations::server_state::Reliance;
-use crate::operations::topology::assign::{Request, decide, decide_alone};
 use crate::session::Session;
+use rce_cluster::model::server_version::Feature;
+use rce_diagnosis::operations::arguments::Assign;
+use rce_diagnosis::operations::nodes::parse_target;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::assign::{Request, decide, decide_alone};
 
 const FAILURE: &str = "Not all nodes accept the new owner. Compare CLUSTER NODES on them.";
 

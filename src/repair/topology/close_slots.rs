@@ -9,21 +9,21 @@ use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::quote_key;
 use crate::keys::scanner::read_keys;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::formats::{format_bytes, format_keys};
-use crate::model::slots::SlotSet;
-use crate::operations::arguments::CloseSlots;
-use crate::operations::key_access::list_databases;
-use crate::operations::nodes::find_target;
-use crate::operations::room::Overflow;
-use crate::operations::server_state::Reliance;
-use crate::operations::topology::close_slots::{
-    decide_keep, decide_move, find_other_target, find_overflow, is_involved,
-};
-use crate::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
 use crate::replicas::Replicas;
 use crate::session::Session;
 use crate::terminal::Progress;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::formats::{format_bytes, format_keys};
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::arguments::CloseSlots;
+use rce_diagnosis::operations::key_access::list_databases;
+use rce_diagnosis::operations::nodes::find_target;
+use rce_diagnosis::operations::room::Overflow;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::close_slots::{
+    decide_keep, decide_move, find_other_target, find_overflow, is_involved,
+};
+use rce_diagnosis::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
 
 /// A key of so many bytes blocks both nodes noticeably while it moves.
 const HUGE_KEY: u64 = 16 << 20;

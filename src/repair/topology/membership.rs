@@ -7,15 +7,15 @@ use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, se
 use super::servers::read_server;
 use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
-use crate::operations::decision::Refusal;
-use crate::operations::nodes::find_target;
-use crate::operations::server_state::Reliance;
-use crate::operations::topology::plan::{NodeCommand, Stop};
-use crate::operations::topology::{forget, meet, resync};
 use crate::session::{PAUSE, Session};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_diagnosis::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
+use rce_diagnosis::operations::decision::Refusal;
+use rce_diagnosis::operations::nodes::find_target;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop};
+use rce_diagnosis::operations::topology::{forget, meet, resync};
 
 /// A node ignores a forgotten node for a minute.
 const BAN_WAIT: Duration = Duration::from_secs(70);

@@ -8,15 +8,15 @@ use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::SavedKey;
 use crate::keys::scanner::{call_for_keys, expect_size, read_keys};
-use crate::model::address::Address;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::info::Info;
-use crate::model::reply::Reply;
-use crate::model::slots::SlotSet;
-use crate::operations::key_access::{BATCH_BYTES, choose_batch_bytes};
-use crate::operations::topology::close_slots::compute_migrate_timeout;
-use crate::operations::topology::plan::NodeCommand;
 use crate::session::Session;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::key_access::{BATCH_BYTES, choose_batch_bytes};
+use rce_diagnosis::operations::topology::close_slots::compute_migrate_timeout;
+use rce_diagnosis::operations::topology::plan::NodeCommand;
 
 /// The most keys in one `MIGRATE`.
 pub(super) const BATCH_KEYS: usize = 100;

@@ -8,13 +8,13 @@ use itertools::Itertools;
 use tokio::time::sleep;
 
 use crate::error::{RepairError, Result};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::formats::format_seconds;
-use crate::operations::server_state::Reliance;
-use crate::operations::topology::addresses::find_former_holder;
-use crate::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::formats::format_seconds;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::addresses::find_former_holder;
+use rce_diagnosis::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
 
 /// Time after which the commands of a plan are sent again. A request for a failover lasts five seconds.
 pub(super) const REPEAT: Duration = Duration::from_secs(3);

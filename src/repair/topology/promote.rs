@@ -6,18 +6,18 @@ use std::time::Duration;
 use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent};
 use crate::error::{RepairError, Result};
 use crate::hold::{ask_and_release, hold, release};
-use crate::model::address::{Address, Target};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::model::plural::format_count;
-use crate::operations::arguments::{Operation, Promote, Rejoin};
-use crate::operations::holds::SyncSettings;
-use crate::operations::nodes::parse_target;
-use crate::operations::server_state::Reliance;
-use crate::operations::topology::plan::{Decision, NodeCommand, Plan};
-use crate::operations::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
 use crate::rejoin;
 use crate::session::{NODE_WAIT, Session};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::plural::format_count;
+use rce_diagnosis::operations::arguments::{Operation, Promote, Rejoin};
+use rce_diagnosis::operations::holds::SyncSettings;
+use rce_diagnosis::operations::nodes::parse_target;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::plan::{Decision, NodeCommand, Plan};
+use rce_diagnosis::operations::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;

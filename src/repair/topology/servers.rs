@@ -4,10 +4,10 @@ use std::net::IpAddr;
 
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
-use crate::model::address::{Address, Target, is_loopback};
-use crate::model::cluster_nodes::NodeRow;
-use crate::operations::topology::meet::Server;
 use crate::session::Session;
+use rce_cluster::model::address::{Address, Target, is_loopback};
+use rce_cluster::model::cluster_nodes::NodeRow;
+use rce_diagnosis::operations::topology::meet::Server;
 
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::plans::{agree, send_to_each, wait_for_nodes, watch_receivers};
 use crate::error::{RepairError, Result};
-use crate::model::address::Target;
-use crate::model::plural::format_count;
-use crate::operations::arguments::Set;
-use crate::operations::server_state::Reliance;
-use crate::operations::topology::plan::{NodeCommand, Stop, list_nodes};
-use crate::operations::topology::set::{decide, is_secret};
 use crate::session::Session;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::plural::format_count;
+use rce_diagnosis::operations::arguments::Set;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop, list_nodes};
+use rce_diagnosis::operations::topology::set::{decide, is_secret};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
     let (name, value) = (&arguments.name.to_ascii_lowercase(), &arguments.value);

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::MIN_RATE_WINDOW;
 use crate::counters::{Continuity, Readings, Span, Window, count_growth};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
 use crate::statistics::lower_median;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Shortest time between two samples that are kept, in seconds: a little less than five, because polls start early or late.
 const SAMPLE_INTERVAL: f64 = 4.5;

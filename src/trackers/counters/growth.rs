@@ -2,7 +2,7 @@
 
 use std::ops::Sub;
 
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// The growth of a counter; `None` if it has gone down.
 pub fn measure_growth<T: PartialOrd + Sub<Output = T>>(now: T, before: T) -> Option<T> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// The process of a server at one of its replies.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use super::growth::{Span, Totals, measure_growth};
 use super::process::Process;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Which readings are kept.
 #[derive(Clone, Copy, Debug)]
@@ -143,10 +143,10 @@ impl<T> Readings<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::Replies;
-    use crate::model::address::Target;
-    use crate::model::info::Info;
-    use crate::parse::{ParseCache, parse_replies};
+    use rce_cluster::commands::Replies;
+    use rce_cluster::model::address::Target;
+    use rce_cluster::model::info::Info;
+    use rce_cluster::parse::{ParseCache, parse_replies};
 
     const MINUTE: Window = Window { seconds: 60.0, spacing: 5.0 };
 

@@ -16,13 +16,13 @@ use super::flushes::facts::Flushes;
 use super::last_writes::Replicated;
 use super::lost_keys::facts::{DataLoss, MovedLoss};
 use super::position::Position;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
-use crate::shard::DELETING_COMMANDS;
 use dataset::{Dataset, Start};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::DELETING_COMMANDS;
 
 /// The commands that a source runs when slots leave it with their keys.
 pub const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "cluster|syncslots"];

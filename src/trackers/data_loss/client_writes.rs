@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use crate::model::cluster_nodes::{NodeId, Role};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::NodeSnapshot;
 use crate::previous_poll::PreviousPoll;
+use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// The field of INFO that each write raises, and that pings, expiries and evictions on a primary do not.
 pub(super) const CHANGES: &str = "rdb_changes_since_last_save";

@@ -15,16 +15,16 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, Span, Totals, as_run_id};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::Event;
-use crate::model::event_log::flush_command::FlushCommand;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
-use crate::model::time::MonotonicTime;
-use crate::shard::is_most_lost;
 use aof::AofState;
 use facts::{Flush, Flushes};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::event_log::flush_command::FlushCommand;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::is_most_lost;
 use removed_keys::{Reading, Removal};
 
 /// The counters of one command in INFO commandstats.

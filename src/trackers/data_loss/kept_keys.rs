@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::orphaned_keys::OrphanedKeys;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::KeyCount;
-use crate::model::server_version::Feature;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The fewest bytes with which the replication stream creates or deletes a key, except in a flush.
 const MIN_BYTES_PER_KEY: u64 = 7;

@@ -9,11 +9,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::client_writes::ClientWrites;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
-use crate::shard::{Presence, find_winner};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::{Presence, find_winner};
 
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -18,16 +18,16 @@ use serde::{Deserialize, Serialize};
 
 use super::position::Position;
 use crate::counters::Process;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::eviction::Eviction;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
 use crate::previous_poll::PreviousPoll;
-use crate::shard::{SinceCopy, find_loss_proof, is_loss, is_most_lost};
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::{SinceCopy, find_loss_proof, is_loss, is_most_lost};
 
 /// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
 /// written again, or the application lives without them.

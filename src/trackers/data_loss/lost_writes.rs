@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use super::client_writes::{CHANGES, count_write_calls};
 use crate::counters::{Readings, Window};
-use crate::model::cluster_nodes::{NodeId, Role};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::{NodeSnapshot, Replication};
-use crate::model::time::MonotonicTime;
-use crate::shard::Histories;
+use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::Histories;
 
 /// Number of marks that are kept. Older ones lie further apart, which only lowers the proven number of writes.
 const MAX_MARKS: usize = 24;

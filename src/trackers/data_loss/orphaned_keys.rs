@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::KeyCount;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Adds the key counts that finished before this poll; most polls have none.
 pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>, view: &ClusterView) {

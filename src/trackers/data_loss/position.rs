@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::client_writes::ClientWrites;
-use crate::model::cluster_view::Member;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The place of a node in the replication stream of its shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]

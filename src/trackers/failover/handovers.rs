@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::counters::{Continuity, Readings, Window, measure_growth};
-use crate::model::cluster_nodes::{NodeId, Role};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Longest time from the last reply before a request to the poll that shows the new roles, in poll intervals: one until a poll shows
 /// the request, one more for the roles, and half of one because polls start late.

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, as_run_id};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, OutageReason};
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member, OutageReason};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Longest silence of a node that its peers do not flag, as a multiple of the node timeout: they send a ping after half of
 /// it, and wait for the reply for all of it.

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use super::handovers::HandoverTracker;
 use super::slot_owners::{SlotOwnerTracker, Takeover};
-use crate::model::address::Address;
-use crate::model::cluster_nodes::{NodeId, Role};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Last known state of a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]

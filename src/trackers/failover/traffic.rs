@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 
 use super::topology::Failover;
 use crate::counters::{Readings, Window};
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::{Event, NodeChange, TopologyChange};
-use crate::model::time::MonotonicTime;
 use crate::requests::NodeRequests;
 use crate::statistics::lower_median;
 use facts::{ClientListResult, FailoverTraffic};
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::{Event, NodeChange, TopologyChange};
+use rce_cluster::model::time::MonotonicTime;
 use reading::{Rates, Reading};
 
 /// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.

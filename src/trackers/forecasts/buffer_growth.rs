@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::usage_series::{SAMPLE_SECONDS, Trend};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::replying_node::Node;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 /// The times over which the means are taken, in seconds: for forecasts of hours, and of days.
 const WINDOWS: [f64; 2] = [900.0, 86_400.0];

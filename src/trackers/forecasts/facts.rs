@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::usage_series::Trend;
-use crate::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_nodes::NodeId;
 
 /// Something that has a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

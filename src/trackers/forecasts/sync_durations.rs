@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Largest factor by which a duration grows with the data: that of a nearly empty node is mostly overhead.
 const MAX_GROWTH: f64 = 4.0;

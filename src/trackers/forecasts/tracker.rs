@@ -14,12 +14,12 @@ use super::sync_durations::SyncDurations;
 use super::usage::measure_usage;
 use super::usage_series::{SAMPLE_SECONDS, Trend, UsageSeries};
 use crate::load::NodeLoad;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::hosts::Hosts;
-use crate::model::replying_node::buffer_kinds::BufferKind;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::hosts::Hosts;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
 const MAX_MISSED: u64 = 1440;
@@ -46,7 +46,7 @@ pub(crate) struct ForecastTracker {
     started_at: Option<MonotonicTime>,
     samples: u64,
     syncs: SyncDurations,
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
     #[serde(default)]
     buffers: BufferGrowth,

@@ -3,11 +3,11 @@
 use super::facts::{Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
 use crate::load::NodeLoad;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_view::ClusterView;
-use crate::model::hosts::Hosts;
-use crate::model::replying_node::Node;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::hosts::Hosts;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 /// Busy share below which a main thread is not sampled. That saves the memory for the samples of idle nodes.
 const MIN_BUSY: f64 = 0.05;

@@ -98,7 +98,7 @@ impl Scale {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Samples {
     /// Oldest first; NaN where nothing was measured.
-    #[serde(with = "crate::model::stored::samples")]
+    #[serde(with = "rce_cluster::model::stored::samples")]
     peaks: VecDeque<f32>,
     /// The peak since the last of them.
     pending: Option<f32>,

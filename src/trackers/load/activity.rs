@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use super::facts::ThreadTime;
 use crate::counters::{Readings, Window, count_growth};
-use crate::model::info::Number;
-use crate::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::info::Number;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// Number of times between two polls that show what is usual: at least, and at most.
 const MIN_USUAL: usize = 2;

@@ -4,8 +4,8 @@
 //! log have that whole time. `eventloop_duration_cmd_sum` has only the time of commands in the main thread, so the flushes have
 //! blocked the node for what the other commands leave of it.
 
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::CallField;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::CallField;
 
 /// The microseconds of all commands in the main thread.
 pub(super) const MAIN_THREAD_MICROS: &str = "eventloop_duration_cmd_sum";

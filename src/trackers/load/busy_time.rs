@@ -13,10 +13,10 @@ use std::sync::Arc;
 use super::background_flush::{MAIN_THREAD_MICROS, is_flush, measure_time_left};
 use super::facts::{Busy, ThreadTime};
 use crate::counters::Span;
-use crate::model::command_kinds::CommandName;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::command_kinds::CommandName;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use rce_cluster::model::time::MonotonicTime;
 
 /// The counters that every poll reads.
 #[derive(Clone, Copy, Debug)]

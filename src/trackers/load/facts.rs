@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use crate::model::command_kinds::CommandName;
-use crate::model::event_log::stall::Stall;
-use crate::model::info::Number;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
-use crate::parse::slow_log::SlowLog;
+use rce_cluster::model::command_kinds::CommandName;
+use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::info::Number;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::slow_log::SlowLog;
 
 /// Seconds for which the main thread of a server has worked since the server started.
 #[derive(Clone, Copy, Debug, PartialEq)]

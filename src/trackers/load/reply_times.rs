@@ -11,13 +11,13 @@ use std::collections::VecDeque;
 
 use super::facts::SlowReplies;
 use super::stalls::find_tolerated_wait;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::{ErrorCause, QueryError};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::pings::Scope;
-use crate::model::time::MonotonicTime;
 use crate::statistics::lower_median;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::pings::Scope;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Number of the last queries that are judged.
 const WINDOW: u64 = 40;

@@ -8,7 +8,7 @@
 //!   its replies are slow, too, or if commands take at least 70 % of the time.
 
 use super::facts::{Activity, NodeLoad};
-use crate::model::check_limits::Limits;
+use rce_cluster::model::check_limits::Limits;
 
 /// By how much the busy share must fall below its limit to end a saturation.
 const HYSTERESIS: f64 = 0.05;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::facts::NodeLoad;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::time::MonotonicTime;
 use crate::requests::NodeRequests;
 use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Poll intervals between two polls above which the time between them was not observed.
 const MAX_PAUSE_INTERVALS: f64 = 1.5;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::counters::measure_growth;
-use crate::model::node_snapshot::SlotStat;
+use rce_cluster::model::node_snapshot::SlotStat;
 
 /// Number of slots that are reported of each kind: by CPU time, and by network traffic.
 const SLOTS_OF_KIND: usize = 5;

@@ -3,9 +3,9 @@
 //! Each entry has the next number, also after `SLOWLOG RESET`. So the newest one shows how many there were, even if the log is full.
 
 use super::facts::NodeLoad;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::{MonotonicTime, WallClock};
-use crate::parse::slow_log::{SlowCommand, SlowLogFailure};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::{MonotonicTime, WallClock};
+use rce_cluster::parse::slow_log::{SlowCommand, SlowLogFailure};
 
 /// Seconds between two readings of a log whose length stays the same: if it is full and has a recent entry, if it is full, and otherwise.
 const ACTIVE_INTERVAL: f64 = 14.5;

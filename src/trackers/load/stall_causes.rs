@@ -6,9 +6,9 @@
 use super::busy_time::{CommandReading, Counter};
 use super::facts::{Activity, TimeUse};
 use crate::counters::Span;
-use crate::model::event_log::stall::{CLIENT_PAUSE, StallCause};
-use crate::model::node_snapshot::pings::{SHORTEST_STALL, Scope, Wait};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::event_log::stall::{CLIENT_PAUSE, StallCause};
+use rce_cluster::model::node_snapshot::pings::{SHORTEST_STALL, Scope, Wait};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds from which a wait has ended with a later poll, and so may be much longer than its stall.
 const INEXACT_WAIT: f64 = 2.0;

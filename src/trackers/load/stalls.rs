@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use super::background_flush::has_run_in_background;
 use super::facts::NodeLoad;
 use super::stall_causes::is_of_module;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::Event;
-use crate::model::event_log::stall::{Stall, StallCause};
-use crate::model::node_snapshot::pings::SHORTEST_STALL;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::event_log::stall::{Stall, StallCause};
+use rce_cluster::model::node_snapshot::pings::SHORTEST_STALL;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds in which further stalls of a node with the same cause are no new event, unless they are twice as long.
 const EVENT_INTERVAL: f64 = 60.0;

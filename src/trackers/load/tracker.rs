@@ -17,15 +17,15 @@ use super::stalls::{RecentStalls, find_shortest_stall};
 use super::time_use::measure_time_use;
 use super::waits::Waits;
 use crate::counters::{Continuity, Readings, Window};
-use crate::model::check_limits::Limits;
-use crate::model::clock_offset::ClockOffset;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::stall::{Stall, StallCause};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::pings::Scope;
-use crate::model::time::MonotonicTime;
-use crate::parse::slow_log::SlowLog;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::clock_offset::ClockOffset;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::stall::{Stall, StallCause};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::pings::Scope;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::slow_log::SlowLog;
 
 /// The load is measured over 15 seconds. Polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };

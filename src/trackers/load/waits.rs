@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use super::activity::{ActivityTracker, Delay};
 use super::stalls::{MAX_COUNTED, find_shortest_stall};
-use crate::model::check_limits::Limits;
-use crate::model::clock_offset::ClockOffset;
-use crate::model::cluster_view::ClusterView;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::pings::{Scope, Wait};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::clock_offset::ClockOffset;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Queries in a row without a reply.
 #[derive(Clone, Copy, Debug)]

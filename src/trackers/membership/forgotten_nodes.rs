@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Shortest time from the first absence to a return, in seconds. The servers ban a forgotten node for a minute, in which it
 /// comes and goes on Valkey 8.1.

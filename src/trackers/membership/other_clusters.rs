@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Time after which a cluster that only the state file names counts as no longer configured.
 const MAX_AWAITED_SECONDS: f64 = 86_400.0;

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use crate::counters::{Readings, Window};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::replying_node::Node;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::replying_node::Node;
 
 const WINDOW: Window = Window { seconds: 300.0, spacing: 14.7 };
 /// Time of work over which the effect is measured, in seconds. Polls start a little early or late.

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::replying_node::Node;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Share by which the number of keys of a node may change until a count is outdated.
 const MAX_CHANGE: f64 = 0.25;

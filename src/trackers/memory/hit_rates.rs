@@ -14,12 +14,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_view::ClusterView;
-use crate::model::event_log::Event;
-use crate::model::grouping::group_by;
-use crate::model::replying_node::Node;
 use crate::previous_poll::PreviousPoll;
 use counts::Counts;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::replying_node::Node;
 use series::Series;
 
 pub use series::HitRate;

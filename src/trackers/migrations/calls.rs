@@ -6,11 +6,11 @@
 use std::sync::Arc;
 
 use crate::counters::{Readings, Span, Window};
-use crate::model::error_codes::{NOAUTH, NOPERM, to_public_code};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::{CallCounts, CallField, CommandCounts};
-use crate::model::node_snapshot::error_counts::ErrorCounts;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::error_codes::{NOAUTH, NOPERM, to_public_code};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::{CallCounts, CallField, CommandCounts};
+use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Microseconds within which a call cannot have waited for a timeout.
 const INSTANT_MICROS: u64 = 5_000;

@@ -12,8 +12,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::calls::{NodeCalls, Refusal, SourceError, SourceFailure};
-use crate::model::error_codes::{NOAUTH, NOPERM, REPORTED_ELSEWHERE};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::error_codes::{NOAUTH, NOPERM, REPORTED_ELSEWHERE};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Why `MIGRATE` has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

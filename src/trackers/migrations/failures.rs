@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::calls::NodeCalls;
 use super::causes::{MigrateError, find_cause};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::grouping::group_by;
-use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Source and target.
 type Ends = (NodeId, NodeId);
@@ -46,7 +46,7 @@ pub struct CallsByMigration(pub BTreeMap<Ends, MigrateCalls>);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct MigrateTracker {
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     failures: BTreeMap<Ends, FailedMigrate>,
     #[serde(skip)]
     nodes: BTreeMap<NodeId, NodeCalls>,

@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::measure_growth;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::migration::{MigrationMechanism, MigrationStatus, OpenMigration};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::migration::{MigrationMechanism, MigrationStatus, OpenMigration};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Identifies a migration by mechanism, first slot and source, because one by `CLUSTER SETSLOT` has no name. If the slots are
 /// not known: by the target, or else by the source.
@@ -78,7 +78,7 @@ impl MigrationProgress {
 /// The migrations that were open in the last poll, and those that may still be.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct MigrationTracker {
-    #[serde(with = "crate::model::stored::pairs")]
+    #[serde(with = "rce_cluster::model::stored::pairs")]
     open: BTreeMap<MigrationKey, MigrationProgress>,
 }
 

@@ -10,15 +10,15 @@ pub(super) mod facts;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
 use crate::previous_poll::PreviousPoll;
 use crate::{MIN_RATE_WINDOW, RATE_WINDOW};
 use facts::{Reshard, SlotTransfer, TransferTotals};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Largest share that is shown as done while slots are still open: the total is an estimate.
 const MAX_DONE_RATIO: f64 = 0.99;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::Process;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The keys of a shard at one moment.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

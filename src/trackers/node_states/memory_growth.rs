@@ -1,9 +1,9 @@
 //! What a primary held before its memory grew, however slowly. It is compared with an earlier size, and not with an earlier time.
 
-use crate::model::eviction::Eviction;
-use crate::model::replying_node::Node;
-use crate::model::replying_node::buffer_kinds::BufferKind;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Factor from which the memory has grown.
 const STEP: f64 = 1.05;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::model::cluster_view::Member;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The memory is compared with its lowest value in this period and the one before it.
 const PERIOD: Duration = Duration::from_secs(300);

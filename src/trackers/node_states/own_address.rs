@@ -4,8 +4,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::counters::Process;
-use crate::model::address::Address;
-use crate::model::cluster_view::Member;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_view::Member;
 
 /// A confirmed own address.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use crate::load::NodeLoad;
-use crate::model::child_process::ChildProcess;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::command_kinds::format_command;
-use crate::model::event_log::stall::Stall;
-use crate::model::migration::OpenMigration;
-use crate::model::replying_node::Node;
-use crate::model::time::MonotonicTime;
 use crate::previous_poll::PreviousPoll;
+use rce_cluster::model::child_process::ChildProcess;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::command_kinds::format_command;
+use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::migration::OpenMigration;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds from which a call is long.
 const LONG_CALL: f64 = 0.5;

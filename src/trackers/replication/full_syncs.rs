@@ -10,10 +10,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, Readings, Span, Window, as_run_id_text};
-use crate::model::cluster_nodes::{NodeId, Role};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::restart::Restart;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::time::MonotonicTime;
 
 /// How long a full sync is kept, in seconds. In this time, restarts of a replica can explain only one.
 const MAX_SYNC_AGE: f64 = 3600.0;

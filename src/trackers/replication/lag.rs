@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use super::facts::LagDetails;
 use super::offsets::{OffsetSample, OffsetSeries, lag_seconds};
 use super::progress::{Position, ReplicaProgress};
-use crate::model::clock_offset::ClockOffset;
-use crate::model::cluster_nodes::{NodeId, Role};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::{format_bytes, format_seconds};
-use crate::model::node_snapshot::{NodeSnapshot, Replication};
+use rce_cluster::model::clock_offset::ClockOffset;
+use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::{format_bytes, format_seconds};
+use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 
 /// The lag of a replica, and the offset from which it was computed.
 type Measured = (ReplicationLag, OffsetSample);

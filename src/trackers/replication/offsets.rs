@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use crate::model::time::MonotonicTime;
 use crate::{MIN_RATE_WINDOW, RATE_WINDOW};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Samples kept per node: ten minutes at the default poll interval.
 const MAX_SAMPLES: usize = 120;

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use super::facts::{LagDetails, StreamRates};
 use super::offsets::{OffsetSample, OffsetSeries};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Rates are measured over 20 seconds. Polls start a little early or late.
 const WINDOW_SECONDS: f64 = 19.7;

@@ -15,8 +15,8 @@ use super::copied_keys::count_rejected_copies;
 use super::facts::{CommandRates, RequestRates, is_own_error};
 use super::reading::{Calls, Growth, IGNORED};
 use super::whole_requests::count_whole_requests;
-use crate::model::command_kinds::{CommandKind, CommandName};
-use crate::model::error_codes::{
+use rce_cluster::model::command_kinds::{CommandKind, CommandName};
+use rce_cluster::model::error_codes::{
     NOAUTH, NOPERM, NOSCRIPT, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE,
 };
 

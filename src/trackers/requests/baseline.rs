@@ -7,9 +7,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::facts::RequestRates;
-use crate::model::command_kinds::CommandName;
-use crate::model::time::MonotonicTime;
 use crate::statistics::lower_median;
+use rce_cluster::model::command_kinds::CommandName;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds after the first reply in which errors may be older than the exporter's knowledge.
 const LEARNING_SECONDS: f64 = 10.0;

@@ -12,10 +12,10 @@ use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;
 use super::reading::{Processed, Reading};
 use crate::counters::{Continuity, Readings, Span, Window};
-use crate::model::check_limits::Limits;
-use crate::model::error_codes::WRONGPASS;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::error_codes::WRONGPASS;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };

@@ -8,7 +8,7 @@
 use super::baseline::MIN_USUAL_REQUESTS;
 use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
 use super::node_rates::NodeRates;
-use crate::model::error_codes::NOAUTH;
+use rce_cluster::model::error_codes::NOAUTH;
 
 /// Errors in one measurement that cannot be chance, whatever their rate.
 const MIN_ERRORS: f64 = 5.0;

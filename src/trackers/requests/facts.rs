@@ -5,10 +5,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::rate_before_fault::RateBeforeFault;
-use crate::model::cluster_view::Member;
-use crate::model::command_kinds::CommandName;
-use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::command_kinds::CommandName;
+use rce_cluster::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Shortest time that shows the load of a node.
 const MIN_LOAD_SECONDS: f64 = 3.0;

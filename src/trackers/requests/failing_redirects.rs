@@ -9,11 +9,11 @@
 use std::time::Duration;
 
 use super::facts::FailingRedirects;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::error_codes::{MOVED, TRYAGAIN};
-use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::error_codes::{MOVED, TRYAGAIN};
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds for which the replies must go on, and for which a migration must have made no progress.
 const MIN_SECONDS: f64 = 60.0;

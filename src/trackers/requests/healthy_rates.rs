@@ -5,9 +5,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::facts::NodeRequests;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The rates of the last healthy poll.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::facts::is_own_error;
 use super::reading::{Calls, Growth};
-use crate::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPASS};
+use rce_cluster::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPASS};
 
 /// Removes the errors of the `ignored` commands. Their refusals stay, and so do the errors about the state of the server.
 pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String]) {

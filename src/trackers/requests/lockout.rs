@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::node_rates::NodeRates;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds by which the last measurement with requests may precede the first one with refused logins, and follow it. Each covers
 /// the last 15 to 45 seconds.

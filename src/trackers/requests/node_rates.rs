@@ -3,7 +3,7 @@
 use super::baseline::{Baseline, Level};
 use super::facts::RequestRates;
 use super::old_errors::NewErrors;
-use crate::model::check_limits::Limits;
+use rce_cluster::model::check_limits::Limits;
 
 /// What the other nodes and the other trackers show about a node.
 pub(super) struct OutsideFacts {

@@ -12,10 +12,10 @@ use super::attribution::measure_requests;
 use super::baseline::MAX_COMMANDS;
 use super::facts::{CommandRates, RequestRates, divide};
 use super::reading::Reading;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::command_kinds::CommandName;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::command_kinds::CommandName;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Failed calls in the cluster from which their share counts. Fewer may have been typed by hand.
 const MIN_FAILED_CALLS: f64 = 5.0;

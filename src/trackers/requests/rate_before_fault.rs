@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds of each half.
 const HALF_SECONDS: f64 = 15.0;

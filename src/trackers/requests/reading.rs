@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use super::facts::divide;
 use super::failing_redirects::Activity;
-use crate::commands::CommandId;
 use crate::counters::{Span, count_growth};
-use crate::model::cluster_view::Member;
-use crate::model::command_kinds::CommandName;
-use crate::model::error_codes::{MOVED, TRYAGAIN, to_public_code};
-use crate::model::impact::COMMANDS_OF_REPLICA;
-use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
-use crate::model::node_snapshot::error_counts::ErrorCounts;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::command_kinds::CommandName;
+use rce_cluster::model::error_codes::{MOVED, TRYAGAIN, to_public_code};
+use rce_cluster::model::impact::COMMANDS_OF_REPLICA;
+use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 
 /// Stands for the codes that the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";

@@ -8,9 +8,9 @@ use super::lockout::LockoutOnset;
 use super::node_rates::{NodeRates, OutsideFacts};
 use super::old_errors::OldErrors;
 use super::rate_before_fault::RecentRequests;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_view::Member;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Share of the requests before a stop at which they are back.
 const RETURNED: f64 = 0.3;

@@ -18,11 +18,11 @@ use super::rate_before_fault::{Onset, RateBeforeFault, RecentRequests};
 use super::reading::Reading;
 use super::role_history::RoleHistory;
 use super::write_pauses::facts::WritePauses;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds for which the fault of one shard keeps the rates of the others from before it. Their clients may wait for that shard.
 const MAX_WAITING_SECONDS: f64 = 600.0;

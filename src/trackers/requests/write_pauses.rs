@@ -17,11 +17,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::counters::{Continuity, Readings, Span, Window};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::time::MonotonicTime;
-use crate::parse::blocked_clients::{BlockedClients, ListFailure};
 use facts::{Suspicion, WritePauses};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 
 /// How long a number of workers counts as usual.
 const USUAL_TIME: Duration = Duration::from_secs(600);

@@ -16,14 +16,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, Readings, Window};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::ErrorCause;
-use crate::model::event_log::restart::{LastSeen, Restart, RestartSign};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
 use crate::node_states::Work;
 use crate::{MAX_POLL_INTERVALS, RATE_WINDOW};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::event_log::restart::{LastSeen, Restart, RestartSign};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The readings in which the growth of the memory shows.
 const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::signals::{FIELDS, ITEMS, Signal, TIME};
-use crate::commands::{COMMANDS, CommandId};
 use crate::counters::{Span, count_growth};
-use crate::model::command_kinds::CommandKind;
-use crate::model::error_codes::to_public_code;
-use crate::model::finding::ChangeUnit;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
-use crate::model::node_snapshot::error_counts::ErrorCounts;
+use rce_cluster::commands::{COMMANDS, CommandId};
+use rce_cluster::model::command_kinds::CommandKind;
+use rce_cluster::model::error_codes::to_public_code;
+use rce_cluster::model::finding::ChangeUnit;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 
 /// Errors that follow from every failover or migration.
 const LEFT_OUT_CODES: [&str; 3] = ["ASK", "CLUSTERDOWN", "MOVED"];

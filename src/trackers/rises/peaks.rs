@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::signals::Signal;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Number of periods that are kept, the current one included.
 const PERIODS: usize = 11;

@@ -1,9 +1,9 @@
 //! The numbers that are compared: one table of fields, every command and every error code. Other fields are left out, because
 //! their kind and unit are unknown. A ranking of all fields shows only offsets, percentiles and peaks.
 
-use crate::model::command_kinds::{CommandName, format_command};
-use crate::model::error_codes::{NOAUTH, OTHER, WRONGPASS};
-use crate::model::finding::ChangeUnit;
+use rce_cluster::model::command_kinds::{CommandName, format_command};
+use rce_cluster::model::error_codes::{NOAUTH, OTHER, WRONGPASS};
+use rce_cluster::model::finding::ChangeUnit;
 
 /// How a number is measured.
 #[derive(Clone, Copy, Debug)]

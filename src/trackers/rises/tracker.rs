@@ -8,10 +8,10 @@ use super::measure::{Reading, Sample, measure_commands};
 use super::peaks::Peaks;
 use super::signals::Signal;
 use crate::counters::{Continuity, Readings, Span, Window};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
-use crate::model::node_snapshot::command_counts::CommandCounts;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
+use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
+use rce_cluster::model::time::MonotonicTime;
 
 /// How long before and after the opening of a finding a rise belongs to it.
 pub const SAME_TIME: Duration = Duration::from_secs(60);

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::commands::QUERIED_SETTINGS;
-use crate::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::event_log::Event;
-use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::node_snapshot::{NodeSnapshot, Settings};
-use crate::model::time::MonotonicTime;
+use rce_cluster::commands::QUERIED_SETTINGS;
+use rce_cluster::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::event_log::setting_event::SettingEvent;
+use rce_cluster::model::node_snapshot::{NodeSnapshot, Settings};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Number of characters of a value that are kept.
 const MAX_VALUE_LENGTH: usize = 120;

@@ -1,7 +1,7 @@
 //! The values that steps ask for during an outage, and that must not stay afterwards. Reported by `config_drift`.
 
 use crate::data_loss::Flushes;
-use crate::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 
 /// A value that gives up some safety, to keep a cluster serving or to protect a file.
 pub struct EmergencyValue {

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::slots::SlotSet;
 
 /// Polls that are kept of each conflict. A higher setting of `split_brain_polls` has the same effect as this one.
 const MAX_POLLS: usize = 100;

@@ -14,17 +14,17 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::load::NodeLoad;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
-use crate::model::errors::QueryError;
-use crate::model::event_log::restart::Restart;
-use crate::model::gap_reason::GapReason;
-use crate::model::slots::{SLOT_COUNT, SlotSet};
-use crate::model::time::MonotonicTime;
 use crate::requests::WritePauses;
 use crate::{MAX_POLL_INTERVALS, RATE_WINDOW};
 use facts::{Gap, MAX_GAP_AGE, ServiceRecord};
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::gap_reason::GapReason;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::time::MonotonicTime;
 use stalls::OwnerStalls;
 
 /// Seconds for which a primary refuses commands after its start (`CLUSTER_WRITABLE_DELAY`).

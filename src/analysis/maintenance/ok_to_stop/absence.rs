@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Handover, Reason, ShardRoles, StopAnswer, StopSimulation};
-use crate::checks::failover::find_lag;
-use crate::checks::replication::find_replication_lag;
 use crate::maintenance::waits::{write_handover, write_wait_for_demotion};
-use crate::model::cluster_view::Member;
-use crate::model::finding::{EvidenceValue, Finding, Subject};
-use crate::model::formats::format_seconds;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::plural::{choose_form, format_count, format_count_with};
-use crate::model::slots::SlotSet;
-use crate::shard::{
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Subject};
+use rce_cluster::model::formats::format_seconds;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::plural::{choose_form, format_count, format_count_with};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::{
     HandoverObstacle, Promotion, check_promotion, find_handover_obstacle, link_down_reason, rank_for_handover,
 };
+use rce_diagnosis::checks::failover::find_lag;
+use rce_diagnosis::checks::replication::find_replication_lag;
 
 impl StopSimulation<'_> {
     /// Evaluates one shard without the stopped members.

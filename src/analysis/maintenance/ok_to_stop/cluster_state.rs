@@ -1,11 +1,11 @@
 //! Reasons against stopping any node, because the cluster has a problem already.
 
 use super::{Reason, StopAnswer};
-use crate::checks::Context;
-use crate::model::cluster_view::Member;
-use crate::model::finding::{EvidenceValue, Finding, Subject};
-use crate::model::plural::{choose_form, format_count_with};
-use crate::shard::Votes;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Subject};
+use rce_cluster::model::plural::{choose_form, format_count_with};
+use rce_cluster::shard::Votes;
+use rce_diagnosis::checks::Context;
 
 /// Evaluates the present state. `votes` are those of the primaries that work.
 pub(super) fn evaluate(context: &Context<'_>, votes: &Votes) -> StopAnswer {

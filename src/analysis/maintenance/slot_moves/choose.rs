@@ -11,9 +11,9 @@
 use itertools::Itertools;
 
 use super::{Goal, Load, Measure, Move, MovePlan, NodeLoad};
-use crate::model::check_limits::Limits;
-use crate::model::formats::format_bytes;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::slots::SlotSet;
 
 /// Differences from the mean that are not worth a move, as a share of it: the threshold of `redis-cli --cluster rebalance`.
 const TOLERANCE: f64 = 0.02;

@@ -1,11 +1,11 @@
 //! The shell commands that move slots, for the servers of the cluster.
 
 use super::{Move, MovePlan};
-use crate::checks::Context;
-use crate::checks::{format_redis_cli, format_redis_cli_cluster};
 use crate::maintenance::waits::{scale_by_memory, write_wait};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::slots::SlotSet;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::checks::Context;
+use rce_diagnosis::checks::{format_redis_cli, format_redis_cli_cluster};
 
 /// Time in which the slots of a source without data must have moved.
 const MOVE_SECONDS: u64 = 3600;

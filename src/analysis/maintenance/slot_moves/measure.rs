@@ -12,15 +12,15 @@
 use std::collections::BTreeMap;
 
 use super::{FreeMemory, Load, Measure, MovePlan, NodeLoad};
-use crate::checks::Context;
-use crate::checks::migrations::{MigrationMemory, estimate_migration_memory};
-use crate::model::address::Target;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::node_snapshot::{NodeSnapshot, SlotStat};
-use crate::model::plural::format_count_with;
-use crate::trackers::counters::measure_growth;
-use crate::trackers::requests::NodeRequests;
-use crate::trackers::statistics::lower_median;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::{NodeSnapshot, SlotStat};
+use rce_cluster::model::plural::format_count_with;
+use rce_diagnosis::checks::Context;
+use rce_diagnosis::checks::migrations::{MigrationMemory, estimate_migration_memory};
+use rce_trackers::counters::measure_growth;
+use rce_trackers::requests::NodeRequests;
+use rce_trackers::statistics::lower_median;
 
 /// Number of commands between the two readings below which the load of a single slot is chance.
 const MIN_COMMANDS_OF_SLOT: f64 = 10.0;

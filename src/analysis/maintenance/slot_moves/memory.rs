@@ -1,6 +1,6 @@
 //! How much data a node can take. The rule is that of the check `migration_unsafe`, so that a plan never causes its finding.
 
-use crate::model::check_limits::Limits;
+use rce_cluster::model::check_limits::Limits;
 
 /// Memory that a node has for the keys of other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]

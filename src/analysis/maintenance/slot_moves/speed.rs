@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Load, NodeLoad};
-use crate::model::cluster_view::ClusterView;
-use crate::model::migration::{MigrationLogEntry, MigrationStatus};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::migration::{MigrationLogEntry, MigrationStatus};
 
 /// Shortest duration of a migration, in seconds, from which a speed is computed: some logs have whole seconds.
 const MIN_SECONDS: f64 = 2.0;

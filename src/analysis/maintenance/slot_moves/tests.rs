@@ -7,7 +7,7 @@ use proptest::test_runner::FileFailurePersistence;
 
 use super::choose::plan_batches;
 use super::*;
-use crate::model::check_limits::Limits;
+use rce_cluster::model::check_limits::Limits;
 
 /// Number of slots of the model; few, so that a test is short.
 const SLOTS: u16 = 300;

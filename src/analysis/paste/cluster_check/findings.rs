@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use itertools::Itertools;
 
 use super::{CheckedNode, Report};
-use crate::checks::{
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::finding::EvidenceValue::Count;
+use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding, Subject, role, situation};
+use rce_cluster::model::plural::{choose_form, format_count};
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::checks::{
     CLUSTER_NOT_FORMED, CheckResult, MIGRATION_STALLED, NODE_UNREACHABLE, ORPHANED_KEYS, REPLICAS_MISSING,
     SLOT_MAPS_DISAGREE, SLOTS_UNCOVERED, SPLIT_BRAIN,
 };
-use crate::model::address::{Address, Target};
-use crate::model::finding::EvidenceValue::Count;
-use crate::model::finding::{CheckState, EvidenceValue, Finding, Subject, role, situation};
-use crate::model::plural::{choose_form, format_count};
-use crate::model::slots::SlotSet;
 
 /// Adds what a report shows. `wanted_replicas` is the setting `expect.replicas_per_primary`.
 pub(in crate::paste) fn add_results(

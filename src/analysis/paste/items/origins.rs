@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 
-use crate::model::address::Address;
+use rce_cluster::model::address::Address;
 
 /// Words that tell what was queried, and not which node.
 const COMMAND_WORDS: [&str; 19] = [

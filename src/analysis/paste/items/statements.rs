@@ -5,9 +5,9 @@
 
 use super::origins::parse_address;
 use super::{DEFAULT_PORT, find_id};
-use crate::model::address::Address;
-use crate::model::slots::SlotSet;
-use crate::parse;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::parse;
 
 /// One fact in the output.
 pub(in crate::paste) enum Statement {

@@ -8,11 +8,11 @@ use itertools::Itertools;
 
 use super::origins::is_heading;
 use super::{Item, find_id, scan_lines};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::slots::SlotSet;
-use crate::parse::parse_node_row;
 use crate::paste::MAX_NODES;
 use crate::paste::words::split_words;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::parse::parse_node_row;
 
 /// How much of a text decides its width: more than a table of 2000 nodes. It is read three times, before any limit applies.
 const SAMPLE_BYTES: usize = 512 << 10;

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
-use crate::commands::{CommandId, CommandReply, Replies};
-use crate::model::address::{Address, Target};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::reply::Reply;
-use crate::model::time::MonotonicTime;
-use crate::parse::{self, ParseCache};
 use crate::paste::parts::{Part, ReplyKind};
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::{self, ParseCache};
 
 /// Parses the parts of the node at this address. `number` differs for each node.
 pub(super) fn parse_parts(parts: &[Part], address: Address, number: usize) -> NodeSnapshot {

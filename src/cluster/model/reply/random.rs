@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use crate::model::reply::Reply;
+use super::Reply;
 
 pub(super) fn reply() -> impl Strategy<Value = Reply> {
     let leaf = prop_oneof![

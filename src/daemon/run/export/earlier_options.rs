@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::directory::read_file;
 use super::options::Options;
 use crate::cli::Scrape;
-use crate::config::{self, Config, Poll, Sources};
+use rce_polling::config::{self, Config, Poll, Sources};
 
 /// Where the example lets Prometheus scrape the exporter.
 pub(super) const DEFAULT_TARGET: &str = "localhost:19121";

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::{Export, Scrape};
-use crate::config::{Config, Poll, Web};
-use crate::generated::Receivers;
+use rce_output::generated::Receivers;
+use rce_polling::config::{Config, Poll, Web};
 
 /// The options of an `export`; empty or `None` for the default.
 #[derive(Clone, Default, Serialize, Deserialize)]

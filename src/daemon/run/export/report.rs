@@ -6,8 +6,8 @@ use itertools::Itertools;
 use serde_json::json;
 
 use super::directory::Changes;
-use crate::generated::{EMAIL, OPSGENIE, Receivers};
-use crate::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_output::generated::{EMAIL, OPSGENIE, Receivers};
 
 const CONTENTS: &str = "
   config.yaml       your clusters, for --config.file; config.example.yaml explains all other keys

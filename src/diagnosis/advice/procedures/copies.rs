@@ -4,11 +4,11 @@ use itertools::Itertools;
 
 use super::Call;
 use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, role, situation};
-use crate::shard::Presence::Silent;
-use crate::shard::rank_replicas;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role, situation};
+use rce_cluster::shard::Presence::Silent;
+use rce_cluster::shard::rank_replicas;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let (mut running, mut away, mut emptied) = (Vec::new(), Vec::new(), Vec::new());

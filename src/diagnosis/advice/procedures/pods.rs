@@ -6,10 +6,10 @@ use std::ops::Range;
 use itertools::Itertools;
 
 use super::Call;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, role};
-use crate::model::shell_quote::quote_for_shell;
-use crate::shard::Presence;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::shard::Presence;
 
 /// The namespace and the name of a StatefulSet.
 type StatefulSet<'a> = (&'a str, &'a str);

@@ -1,11 +1,11 @@
 //! The roles in the procedures that give slots another primary.
 
 use super::Call;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, role};
 use crate::operations::topology::promote::Request;
-use crate::shard::Presence::{Connected, CutOff};
-use crate::shard::{
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::shard::Presence::{Connected, CutOff};
+use rce_cluster::shard::{
     Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, find_root, rank_replicas,
 };
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use itertools::Itertools;
 
 use super::{Call, pods, promotions};
-use crate::model::cluster_view::Member;
-use crate::model::finding::{Finding, role};
-use crate::shard::Presence::{CutOff, Silent, Stopped};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::shard::Presence::{CutOff, Silent, Stopped};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut nodes = call.nodes(0);

@@ -3,8 +3,8 @@
 use itertools::Itertools;
 
 use super::Call;
-use crate::model::cluster_view::Member;
-use crate::model::finding::{Finding, role};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{Finding, role};
 
 /// The arguments are the setting, its value or one for each node, and the nodes.
 pub(super) fn change_setting(call: &Call<'_>) -> Finding {

@@ -15,8 +15,8 @@ use super::outdated_addresses::find_outdated_addresses;
 use super::own_address::find_wrong_own_address;
 use super::wrong_address::{WrongAddress, find_wrong_address, has_connected_replica};
 use crate::checks::prelude::*;
-use crate::model::cluster_view::{DeadEnd, ENDPOINT_TYPE};
-use crate::model::impact::Impact;
+use rce_cluster::model::cluster_view::{DeadEnd, ENDPOINT_TYPE};
+use rce_cluster::model::impact::Impact;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "address_lost",

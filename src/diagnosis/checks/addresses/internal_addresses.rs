@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use super::wrong_address::{find_wrong_address, has_wrong_client_address};
 use crate::checks::Note;
 use crate::checks::prelude::*;
-use crate::model::address::{Address, Target};
+use rce_cluster::model::address::{Address, Target};
 
 /// Announced addresses that the exporter does not reach.
 pub(in crate::checks) struct InternalAddresses {

@@ -2,7 +2,7 @@
 
 use super::wrong_address::find_wrong_address;
 use crate::checks::prelude::*;
-use crate::model::address::Address;
+use rce_cluster::model::address::Address;
 
 /// A live node with a new address that some peers do not know.
 pub(in crate::checks) struct OutdatedAddress<'a> {

@@ -7,9 +7,9 @@
 use crate::checks::Note;
 use crate::checks::framework::remembered::has_old_address;
 use crate::checks::prelude::*;
-use crate::model::address::{Address, is_loopback};
-use crate::model::cluster_view::ENDPOINT_TYPE;
-use crate::model::impact::Impact;
+use rce_cluster::model::address::{Address, is_loopback};
+use rce_cluster::model::cluster_view::ENDPOINT_TYPE;
+use rce_cluster::model::impact::Impact;
 
 /// The code of the note, and of the risk in the answer of `ok-to-stop`.
 pub const OWN_ADDRESS_DIFFERS: &str = "own_address_differs";

@@ -1,9 +1,9 @@
 //! Live nodes that announce an address where clients do not reach them.
 
 use crate::checks::prelude::*;
-use crate::model::address::{Address, Target, is_loopback};
-use crate::model::cluster_view::{ClusterView, ENDPOINT_TYPE};
-use crate::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::address::{Address, Target, is_loopback};
+use rce_cluster::model::cluster_view::{ClusterView, ENDPOINT_TYPE};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
 
 /// Valkey's settings for an address that only clients are sent to.
 const CLIENT_IPV4: &str = "cluster-announce-client-ipv4";

@@ -6,8 +6,8 @@
 use super::new_connections::is_at_connection_limit;
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::model::errors::ErrorCause;
-use crate::model::replying_node::Connections;
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::replying_node::Connections;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "clients_near_limit",

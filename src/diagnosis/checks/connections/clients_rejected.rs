@@ -3,7 +3,7 @@
 //! connections.
 
 use crate::checks::prelude::*;
-use crate::trackers::counter_rates::Counter;
+use rce_trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "clients_rejected",

@@ -18,9 +18,9 @@ use super::new_connections::{
 };
 use crate::checks::failover::replicas_for_handover;
 use crate::checks::prelude::*;
-use crate::model::errors::QueryError;
-use crate::model::node_snapshot::new_connections::ConnectionProbe;
-use crate::trackers::connections::Standstill;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
+use rce_trackers::connections::Standstill;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "connections_refused",

@@ -1,9 +1,9 @@
 //! Nodes that take no new connection of the exporter, and whether the server confirms that other clients fare no better.
 
 use crate::checks::prelude::*;
-use crate::model::errors::{ErrorCause, QueryError};
-use crate::model::node_snapshot::new_connections::ConnectionProbe;
-use crate::trackers::connections::{NewConnections, OTHER_EXPORTERS, Standstill};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
+use rce_trackers::connections::{NewConnections, OTHER_EXPORTERS, Standstill};
 
 /// Number of probes in a row that must have failed. A single one may have met a lost packet or a restart.
 const MIN_FAILURES: u32 = 2;

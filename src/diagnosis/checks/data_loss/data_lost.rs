@@ -13,8 +13,8 @@ use super::last_copies::find_primary_with_loss;
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{Presence, is_most_lost, link_down_reason, rank_replicas};
-use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss};
+use rce_cluster::shard::{Presence, is_most_lost, link_down_reason, rank_replicas};
+use rce_trackers::data_loss::{DataLoss, LossCause, MovedLoss};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "data_lost",

@@ -8,9 +8,9 @@ mod copies;
 
 use crate::checks::framework::remembered::setting_before_change;
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
-use crate::trackers::data_loss::Flush;
 use copies::{Copies, Place};
+use rce_cluster::commands::CommandId;
+use rce_trackers::data_loss::Flush;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "keys_flushed",

@@ -12,12 +12,12 @@ use crate::checks::framework::remembered::{
 };
 use crate::checks::node_states::was_seen_until_failure;
 use crate::checks::prelude::*;
-use crate::model::finding::Placeholder;
-use crate::model::persistence::Persistence;
-use crate::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_spare_copy};
 use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, may_have_missed_deletion,
 };
+use rce_cluster::model::finding::Placeholder;
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_spare_copy};
 
 /// What a node that is down saved to disk when it failed; `None` if that was not seen.
 pub(in crate::checks) fn persistence_at_failure(

@@ -13,10 +13,10 @@ mod kept_by_replica;
 use super::former_owner::slots_to_give_back;
 use crate::checks::framework::remembered::has_kept_keys;
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
-use crate::model::errors::CommandError;
-use crate::shard::has_orphans_from_file;
-use crate::trackers::data_loss::OrphanedKeys;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::shard::has_orphans_from_file;
+use rce_trackers::data_loss::OrphanedKeys;
 
 pub static CHECK: Check = check! {
     code: "orphaned_keys",

@@ -10,11 +10,11 @@ use crate::checks::framework::remembered::{find_stall_since, work_before_silence
 use crate::checks::node_states::describe_work;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::model::event_log::restart::Restart;
-use crate::model::event_log::stall::Stall;
-use crate::model::finding::{NodeGroup, Planning};
-use crate::model::formats::join_first;
-use crate::trackers::failover::Failover;
+use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::finding::{NodeGroup, Planning};
+use rce_cluster::model::formats::join_first;
+use rce_trackers::failover::Failover;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_happened",

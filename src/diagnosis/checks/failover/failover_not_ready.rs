@@ -8,7 +8,7 @@
 
 use super::redundancy::check_takeover;
 use crate::checks::prelude::*;
-use crate::shard::{Promotion, replicas_of};
+use rce_cluster::shard::{Promotion, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_not_ready",

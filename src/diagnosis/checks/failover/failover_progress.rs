@@ -3,7 +3,7 @@
 use crate::checks::framework::remembered::{first_failure, observed_seconds};
 use crate::checks::node_states::seconds_since_last_pong;
 use crate::checks::prelude::*;
-use crate::shard::replicas_of;
+use rce_cluster::shard::replicas_of;
 
 /// Seconds that a failover may take, from the failure of the primary to the promotion of a replica.
 pub(super) fn failover_timeout(context: &Context<'_>) -> f64 {

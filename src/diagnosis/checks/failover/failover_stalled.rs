@@ -9,8 +9,8 @@ use super::failover_progress::{failover_timeout, find_failure_of_unknown_age, se
 use super::promotion::group_candidates;
 use crate::checks::impact::{measure_impact, slots_failing_with};
 use crate::checks::prelude::*;
-use crate::model::impact::Effect;
-use crate::shard::{Votes, find_promotion_blocker, replicas_of};
+use rce_cluster::model::impact::Effect;
+use rce_cluster::shard::{Votes, find_promotion_blocker, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_stalled",

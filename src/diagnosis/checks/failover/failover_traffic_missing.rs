@@ -7,8 +7,8 @@
 //! failover, and once per run of `check`. Metrics and logs never name them.
 
 use crate::checks::prelude::*;
-use crate::parse::client_list::RedirectedClients;
-use crate::trackers::failover::FailoverTraffic;
+use rce_cluster::parse::client_list::RedirectedClients;
+use rce_trackers::failover::FailoverTraffic;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_traffic_missing",

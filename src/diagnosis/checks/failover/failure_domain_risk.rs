@@ -9,8 +9,8 @@
 
 use super::promotion::replicas_for_handover;
 use crate::checks::prelude::*;
-use crate::model::address::is_loopback;
-use crate::shard::Votes;
+use rce_cluster::model::address::is_loopback;
+use rce_cluster::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failure_domain_risk",

@@ -2,8 +2,8 @@
 
 use crate::checks::node_states::seconds_since_any_pong;
 use crate::checks::prelude::*;
-use crate::model::server_version::ServerVersion;
-use crate::shard::{
+use rce_cluster::model::server_version::ServerVersion;
+use rce_cluster::shard::{
     describe_missing_votes, failover_candidates, find_handover_obstacle, find_promotion_blocker,
     is_better_copy, rank_for_handover, rank_replicas,
 };

@@ -7,8 +7,8 @@
 use std::sync::Arc;
 
 use crate::checks::prelude::*;
-use crate::shard::Votes;
-use crate::shard::{
+use rce_cluster::shard::Votes;
+use rce_cluster::shard::{
     Promotion, PromotionBlocker, check_promotion, is_missed_by_primary, link_down_reason, replicas_in_sync,
     replicas_of,
 };

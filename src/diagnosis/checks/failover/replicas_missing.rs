@@ -10,9 +10,9 @@
 //! `node_failed` and `node_unreachable` report the primary.
 
 use crate::checks::prelude::*;
-use crate::model::address::Target;
-use crate::model::errors::ErrorCause;
-use crate::shard::{is_missed_by_primary, replicas_in_sync};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::shard::{is_missed_by_primary, replicas_in_sync};
 
 /// The situation in which a server that could become the missing replica is in no cluster.
 const SERVER_IN_NO_CLUSTER: &str = "server_in_no_cluster";

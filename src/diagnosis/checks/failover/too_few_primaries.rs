@@ -2,7 +2,7 @@
 //! happen. Every primary that owns slots is a voter, alive or not.
 
 use crate::checks::prelude::*;
-use crate::model::check_limits::Limits;
+use rce_cluster::model::check_limits::Limits;
 
 pub static CHECK: Check = check! {
     code: "too_few_primaries",

@@ -3,8 +3,8 @@
 
 use crate::checks::memory::{find_much_data, with_growth, with_large_data, with_steps_for_buffer};
 use crate::checks::prelude::*;
-use crate::model::formats::format_percent;
-use crate::trackers::forecasts::{Forecast, Resource, Trend, Usage, UsageDetail};
+use rce_cluster::model::formats::format_percent;
+use rce_trackers::forecasts::{Forecast, Resource, Trend, Usage, UsageDetail};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "full_within_days",

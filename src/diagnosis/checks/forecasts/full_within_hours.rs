@@ -4,7 +4,7 @@
 use super::full_within_days;
 use crate::checks::connections::evaluate_certificates;
 use crate::checks::prelude::*;
-use crate::trackers::forecasts::WITHIN_HOURS;
+use rce_trackers::forecasts::WITHIN_HOURS;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "full_within_hours",

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::Finding;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::Finding;
 
 /// Nodes that went down at the same time, or that are on one side of a partition.
 pub struct AwayNodes<'a> {

@@ -3,8 +3,8 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::slots::SlotSet;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::slots::SlotSet;
 
 /// Each value is computed on first use, by the function that answers the question.
 #[derive(Default)]

@@ -7,15 +7,15 @@ use std::time::Duration;
 use super::cache::PollCache;
 use crate::checks::CheckSettings;
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
-use crate::model::check_limits::{Expect, Limits};
-use crate::model::errors::CommandError;
-use crate::model::hosts::Hosts;
-use crate::model::service::SELF_HOSTED;
-use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
-use crate::trackers::counter_rates::Counter;
-use crate::trackers::previous_poll::PreviousPoll;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::hosts::Hosts;
+use rce_cluster::model::service::SELF_HOSTED;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::HistorySummary;
+use rce_trackers::counter_rates::Counter;
+use rce_trackers::previous_poll::PreviousPoll;
 
 /// The data of one evaluation: a cluster view, its history and the configuration.
 pub struct Context<'a> {

@@ -2,7 +2,7 @@
 //! it also reads passwords. These checks still report what other replies show, and are unknown where they would be clear.
 
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 /// What a check does without CONFIG GET, if it needs that command for a part of its condition.
 #[derive(Clone, Copy, Debug)]

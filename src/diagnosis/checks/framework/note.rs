@@ -1,6 +1,6 @@
 //! Remarks on the result of a poll that are not problems of the cluster.
 
-use crate::model::finding::Finding;
+use rce_cluster::model::finding::Finding;
 
 /// A remark on the result of a poll, for example about missing permissions of the exporter. Notes are shown next to the
 /// findings. They never affect the overall status, an exit code, a metric or an alert.

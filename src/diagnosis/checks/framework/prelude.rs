@@ -12,21 +12,21 @@ pub(in crate::checks) use super::row::check;
 pub(in crate::checks) use crate::checks::{
     Check, Clearing, ClusterStateUse, Context, ExtraQuery, Reads, RequiredReplies, Source, Symptom,
 };
-pub(in crate::checks) use crate::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};
-pub(in crate::checks) use crate::model::cluster_view::{ClusterView, Member};
-pub(in crate::checks) use crate::model::finding::CheckState::{self, Clear, Unknown};
-pub(in crate::checks) use crate::model::finding::EvidenceValue::{
+pub(in crate::checks) use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};
+pub(in crate::checks) use rce_cluster::model::cluster_view::{ClusterView, Member};
+pub(in crate::checks) use rce_cluster::model::finding::CheckState::{self, Clear, Unknown};
+pub(in crate::checks) use rce_cluster::model::finding::EvidenceValue::{
     self, Bytes, Count, PerSecond, Ratio, Seconds,
 };
-pub(in crate::checks) use crate::model::finding::Fluctuation::{self, Gauge, MinuteRate};
-pub(in crate::checks) use crate::model::finding::{Finding, Severity, Subject, role, situation};
-pub(in crate::checks) use crate::model::formats::{format_bytes, format_seconds};
-pub(in crate::checks) use crate::model::grouping::group_by;
-pub(in crate::checks) use crate::model::node_snapshot::NodeSnapshot;
-pub(in crate::checks) use crate::model::plural::{choose_form, format_count, format_count_with};
-pub(in crate::checks) use crate::model::replying_node::Node;
-pub(in crate::checks) use crate::model::shell_quote::quote_for_shell;
-pub(in crate::checks) use crate::model::slots::SlotSet;
+pub(in crate::checks) use rce_cluster::model::finding::Fluctuation::{self, Gauge, MinuteRate};
+pub(in crate::checks) use rce_cluster::model::finding::{Finding, Severity, Subject, role, situation};
+pub(in crate::checks) use rce_cluster::model::formats::{format_bytes, format_seconds};
+pub(in crate::checks) use rce_cluster::model::grouping::group_by;
+pub(in crate::checks) use rce_cluster::model::node_snapshot::NodeSnapshot;
+pub(in crate::checks) use rce_cluster::model::plural::{choose_form, format_count, format_count_with};
+pub(in crate::checks) use rce_cluster::model::replying_node::Node;
+pub(in crate::checks) use rce_cluster::model::shell_quote::quote_for_shell;
+pub(in crate::checks) use rce_cluster::model::slots::SlotSet;
 
 pub(in crate::checks) const fn seconds(n: u64) -> Duration {
     Duration::from_secs(n)

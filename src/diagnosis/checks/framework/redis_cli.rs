@@ -1,7 +1,7 @@
 //! Command lines of `redis-cli` for the nodes of the cluster.
 
 use crate::checks::prelude::*;
-use crate::model::address::{Address, Target};
+use rce_cluster::model::address::{Address, Target};
 
 /// A `redis-cli` command line for one node.
 pub fn format_redis_cli(context: &Context<'_>, member: &Member, command: &str) -> String {

@@ -2,15 +2,15 @@
 //! never seen.
 
 use crate::checks::prelude::*;
-use crate::model::cluster_view::Member;
-use crate::model::event_log::stall::{Stall, StallCause};
-use crate::model::persistence::Persistence;
-use crate::model::time::MonotonicTime;
-use crate::trackers::counter_rates::Counter;
-use crate::trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
-use crate::trackers::failover::FailedHandovers;
-use crate::trackers::node_states::{Contents, KeyCopies, Work};
-use crate::trackers::requests::{NodeRequests, OwnerRate};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::event_log::stall::{Stall, StallCause};
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::counter_rates::Counter;
+use rce_trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
+use rce_trackers::failover::FailedHandovers;
+use rce_trackers::node_states::{Contents, KeyCopies, Work};
+use rce_trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
 #[derive(Clone, Copy, Debug, PartialEq)]

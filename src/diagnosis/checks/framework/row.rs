@@ -8,10 +8,10 @@ use super::denied_settings::SettingsUse;
 use super::paste_use::{Clearing, ClusterStateUse, Reads};
 use super::source::Source;
 use crate::checks::Context;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, Finding, Severity};
-use crate::model::formats::join_first;
-use crate::model::units;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, Finding, Severity};
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::units;
 
 /// Which nodes must have replied before a check is evaluated; its result is unknown otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 //! could deliver it.
 
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 /// Something that a check reads, and that not every server has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

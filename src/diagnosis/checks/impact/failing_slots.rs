@@ -3,8 +3,8 @@
 use super::refusing_primaries::refused_slots;
 use crate::checks::framework::remembered::{healthy_rates, usual_requests};
 use crate::checks::prelude::*;
-use crate::model::impact::{CommandShare, Effect, Impact};
-use crate::trackers::requests::{NodeRequests, RateBeforeFault};
+use rce_cluster::model::impact::{CommandShare, Effect, Impact};
+use rce_trackers::requests::{NodeRequests, RateBeforeFault};
 
 /// Commands per second of the whole cluster below which shares mean nothing: health checks and monitoring tools are most
 /// of them.

@@ -1,8 +1,8 @@
 //! Which share of the time of a busy node its hottest slot takes, and from which share that slot is named.
 
 use crate::checks::prelude::*;
-use crate::trackers::load::{Activity, TimeUse};
-use crate::trackers::requests::divide;
+use rce_trackers::load::{Activity, TimeUse};
+use rce_trackers::requests::divide;
 
 /// Share of the time of all commands that one slot must take to be named.
 pub(super) const ONE_SLOT: f64 = 0.7;

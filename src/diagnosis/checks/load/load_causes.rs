@@ -3,9 +3,9 @@
 use super::hot_slot_share::{ONE_SLOT, SMALL_SLOT, describe_hot_slot, find_hottest_slot};
 use crate::checks::framework::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
-use crate::model::command_kinds::format_command;
-use crate::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
-use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse, waits_by_design};
+use rce_cluster::model::command_kinds::format_command;
+use rce_cluster::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
+use rce_trackers::load::{Activity, CommandTime, NodeLoad, TimeUse, waits_by_design};
 
 /// Factor by which a rate or a time must have grown to be a cause.
 const GROWTH: f64 = 2.0;

@@ -2,10 +2,10 @@
 
 use super::load_causes::find_load;
 use crate::checks::prelude::*;
-use crate::model::command_kinds::format_command;
-use crate::model::formats::format_short_time;
-use crate::parse::slow_log::{SlowCommand, SlowLogFailure};
-use crate::trackers::load::Activity;
+use rce_cluster::model::command_kinds::format_command;
+use rce_cluster::model::formats::format_short_time;
+use rce_cluster::parse::slow_log::{SlowCommand, SlowLogFailure};
+use rce_trackers::load::Activity;
 
 /// Number of commands in the evidence, and of clients that send slow ones.
 const MAX_LISTED: usize = 5;

@@ -13,10 +13,10 @@ use crate::checks::framework::remembered::find_missing_rates;
 use crate::checks::memory::{find_plan_for_data, owners_measure, with_large_data, with_plan};
 use crate::checks::prelude::*;
 use crate::checks::requests::find_requests;
-use crate::model::formats::format_percent;
-use crate::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
-use crate::model::server_version::Feature;
-use crate::trackers::load::HotSlot;
+use rce_cluster::model::formats::format_percent;
+use rce_cluster::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
+use rce_cluster::model::server_version::Feature;
+use rce_trackers::load::HotSlot;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "load_imbalanced",

@@ -5,8 +5,8 @@ use super::load_causes::{LoadCause, find_load, find_load_cause, list_busy_peers,
 use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::prelude::*;
-use crate::model::formats::format_busy;
-use crate::trackers::load::NodeLoad;
+use rce_cluster::model::formats::format_busy;
+use rce_trackers::load::NodeLoad;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_saturated",

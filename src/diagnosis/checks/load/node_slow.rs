@@ -20,10 +20,10 @@ use crate::checks::failover::replicas_for_handover;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
 use crate::checks::slots::pages_for_stalls;
-use crate::model::event_log::stall::{Stall, StallCause};
-use crate::model::formats::format_busy;
-use crate::model::node_snapshot::pings::Scope;
-use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
+use rce_cluster::model::event_log::stall::{Stall, StallCause};
+use rce_cluster::model::formats::format_busy;
+use rce_cluster::model::node_snapshot::pings::Scope;
+use rce_trackers::load::{NodeLoad, SlowReplies, TimeUse};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_slow",

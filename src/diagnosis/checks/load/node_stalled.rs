@@ -6,9 +6,9 @@ use super::load_evidence::with_slow_clients;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::framework::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
-use crate::model::event_log::stall::{CLIENT_PAUSE, Stall, StallCause};
-use crate::model::time::MonotonicTime;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::event_log::stall::{CLIENT_PAUSE, Stall, StallCause};
+use rce_cluster::model::time::MonotonicTime;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_stalled",

@@ -2,12 +2,12 @@
 
 use super::load_causes::find_load;
 use crate::checks::prelude::*;
-use crate::model::event_log::stall::{LACK_OF_CPU, Stall, StallCause};
-use crate::model::formats::format_short_time;
-use crate::model::time::MonotonicTime;
-use crate::trackers::load::{STALL_WINDOW, find_tolerated_wait};
-use crate::trackers::requests::serves_clients;
-use crate::trackers::statistics::lower_median;
+use rce_cluster::model::event_log::stall::{LACK_OF_CPU, Stall, StallCause};
+use rce_cluster::model::formats::format_short_time;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::load::{STALL_WINDOW, find_tolerated_wait};
+use rce_trackers::requests::serves_clients;
+use rce_trackers::statistics::lower_median;
 
 /// Number of stalls within [`STALL_WINDOW`] that are no hiccups.
 const MIN_STALLS: usize = 5;

@@ -2,7 +2,7 @@
 
 use super::node_saturated::{SOURCES, evaluate_saturation};
 use crate::checks::prelude::*;
-use crate::trackers::load::NodeLoad;
+use rce_trackers::load::NodeLoad;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "shard_overloaded",

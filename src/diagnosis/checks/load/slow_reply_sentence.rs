@@ -1,7 +1,7 @@
 //! The sentence about how much slower than usual a node replies.
 
-use crate::model::formats::{format_percent, format_short_time};
-use crate::trackers::load::SlowReplies;
+use rce_cluster::model::formats::{format_percent, format_short_time};
+use rce_trackers::load::SlowReplies;
 
 /// Share from which all replies count as slow.
 const ALL_REPLIES: f64 = 0.9;

@@ -6,7 +6,7 @@
 
 use super::cluster_formation::{has_dissolved, has_never_had_slots};
 use crate::checks::prelude::*;
-use crate::model::slots::SLOT_COUNT;
+use rce_cluster::model::slots::SLOT_COUNT;
 
 pub static CHECK: Check = check! {
     code: "cluster_not_formed",

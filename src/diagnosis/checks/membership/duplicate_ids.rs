@@ -4,7 +4,7 @@
 
 use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
-use crate::model::impact::Effect;
+use rce_cluster::model::impact::Effect;
 
 /// The findings for nodes with slots, or for all others.
 pub(in crate::checks) fn find_duplicates(

@@ -12,9 +12,9 @@
 use super::duplicate_ids::find_duplicates;
 use super::ghost_nodes::is_forgotten_by_most;
 use crate::checks::prelude::*;
-use crate::model::address::{Address, Target};
-use crate::model::cluster_nodes::NodeTable;
-use crate::model::node_snapshot::ConnectedReplica;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::NodeTable;
+use rce_cluster::model::node_snapshot::ConnectedReplica;
 
 /// A replica acknowledges once a second.
 const SILENT_SECONDS: u64 = 2;

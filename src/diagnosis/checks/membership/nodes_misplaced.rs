@@ -3,7 +3,7 @@
 //! covers. A primary with an open slot is not idle: as a replica, it would redirect the clients of that slot in a circle.
 
 use crate::checks::prelude::*;
-use crate::shard::{replicas_in_sync, replicas_of};
+use rce_cluster::shard::{replicas_in_sync, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_misplaced",

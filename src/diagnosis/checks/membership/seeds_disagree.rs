@@ -3,7 +3,7 @@
 //! cluster and takes nothing from the other one. After a restart it monitors the cluster to which most seeds lead.
 
 use crate::checks::prelude::*;
-use crate::model::cluster_view::NonMember;
+use rce_cluster::model::cluster_view::NonMember;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "seeds_disagree",

@@ -21,8 +21,8 @@ mod mass_eviction;
 
 use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
-use crate::model::eviction::Eviction;
-use crate::trackers::memory::HitRate;
+use rce_cluster::model::eviction::Eviction;
+use rce_trackers::memory::HitRate;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "eviction_pressure",

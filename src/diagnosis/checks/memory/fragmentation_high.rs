@@ -13,8 +13,8 @@ mod gaps;
 mod lost_memory;
 
 use crate::checks::prelude::*;
-use crate::model::check_limits::Limits;
 use lost_memory::LostMemory;
+use rce_cluster::model::check_limits::Limits;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "fragmentation_high",

@@ -2,8 +2,8 @@
 
 use crate::checks::framework::remembered::memory_before_growth;
 use crate::checks::prelude::*;
-use crate::model::formats::format_with_commas;
-use crate::trackers::node_states::Contents;
+use rce_cluster::model::formats::format_with_commas;
+use rce_trackers::node_states::Contents;
 
 /// Adds what explains at least half of the last growth. Against ever more small keys, it does not help to find the largest.
 pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {

@@ -3,7 +3,7 @@
 
 use super::large_buffers::{LARGE_SHARE, NAMED_SHARE};
 use crate::checks::prelude::*;
-use crate::model::child_process::ChildProcess;
+use rce_cluster::model::child_process::ChildProcess;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum PartKind {

@@ -6,8 +6,8 @@
 use crate::checks::framework::remembered::bytes_written;
 use crate::checks::framework::setting_change::{SettingChange, change_on_all, read_size, with_changes};
 use crate::checks::prelude::*;
-use crate::model::check_limits::risky_settings::BACKLOG_SIZE;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::check_limits::risky_settings::BACKLOG_SIZE;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
 

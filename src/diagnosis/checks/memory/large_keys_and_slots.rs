@@ -5,8 +5,8 @@
 //! the server measures that for each slot.
 
 use crate::checks::prelude::*;
-use crate::model::formats::format_percent;
-use crate::model::node_snapshot::SlotStat;
+use rce_cluster::model::formats::format_percent;
+use rce_cluster::model::node_snapshot::SlotStat;
 
 /// Share of the keys or of the data of a node above which one slot fills it.
 const SLOT_SHARE: f64 = 0.5;

@@ -17,9 +17,9 @@ use super::large_buffers::LARGE_SHARE;
 use super::steps_for_full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
 use crate::checks::prelude::*;
 use crate::checks::requests::rate_of_refusals;
-use crate::model::eviction::Eviction;
-use crate::model::hosts::Host;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::model::hosts::Host;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 pub static CHECK: Check = check! {
     code: "memory_exhaustion",

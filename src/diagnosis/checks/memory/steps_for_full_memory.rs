@@ -9,7 +9,7 @@ use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::framework::remembered::memory_before_surge;
 use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 /// Adds what fills a node whose `maxmemory` is reached, and the steps that make room. The runbook has a section for each
 /// situation.

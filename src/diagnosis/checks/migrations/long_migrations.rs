@@ -2,9 +2,9 @@
 
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::model::error_codes::TRYAGAIN;
-use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::trackers::requests::is_idle;
+use rce_cluster::model::error_codes::TRYAGAIN;
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_trackers::requests::is_idle;
 
 /// The migrations from one node to another that have been open for too long.
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! The sentences about why the keys of open slots do not move.
 
 use crate::checks::prelude::*;
-use crate::trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
+use rce_trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
 
 /// Why the keys of open slots do not move.
 pub(super) struct StallCause<'a> {

@@ -24,9 +24,9 @@ mod unlisted;
 use super::migrate_calls::{add_failure, find_stall_cause};
 use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
-use crate::model::impact::Effect;
-use crate::model::migration::MigrationMechanism;
-use crate::shard::has_orphans_from_file;
+use rce_cluster::model::impact::Effect;
+use rce_cluster::model::migration::MigrationMechanism;
+use rce_cluster::shard::has_orphans_from_file;
 
 pub static CHECK: Check = check! {
     code: "migration_stalled",

@@ -8,7 +8,7 @@
 
 use super::migration_memory::{MigrationMemory, estimate_migration_memory};
 use crate::checks::prelude::*;
-use crate::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "migration_unsafe",

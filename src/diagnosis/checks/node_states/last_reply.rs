@@ -2,7 +2,7 @@
 
 use crate::checks::framework::remembered::{last_keys, observed_seconds};
 use crate::checks::prelude::*;
-use crate::model::time::WallTime;
+use rce_cluster::model::time::WallTime;
 
 /// Time that a server takes from its start until it has read `nodes.conf`, at most: it counts its uptime in whole seconds.
 const START_SECONDS: f64 = 2.0;

@@ -3,9 +3,9 @@
 use super::last_reply::was_seen_until_failure;
 use crate::checks::framework::remembered::work_before_silence;
 use crate::checks::prelude::*;
-use crate::model::errors::ErrorCause;
-use crate::shard::Presence;
-use crate::trackers::node_states::Work;
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::shard::Presence;
+use rce_trackers::node_states::Work;
 
 /// The work of a node that is silent now; `None` if it had none, or if the exporter did not see it until it fell silent.
 fn find_last_work<'a>(context: &Context<'a>, member: &Member) -> Option<&'a Work> {

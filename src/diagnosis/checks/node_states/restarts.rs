@@ -2,7 +2,7 @@
 //! `slots_flapping`.
 
 use crate::checks::prelude::*;
-use crate::model::event_log::restart::{Restart, RestartSign};
+use rce_cluster::model::event_log::restart::{Restart, RestartSign};
 
 /// The causes that remain if a process has shown no sign.
 const REMAINING_CAUSES: &str = " It may have crashed, or been killed for lack of memory, or been stopped on purpose: its log shows which.";

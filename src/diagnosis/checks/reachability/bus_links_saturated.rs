@@ -7,7 +7,7 @@
 
 use crate::checks::memory::find_slow_peer;
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "bus_links_saturated",

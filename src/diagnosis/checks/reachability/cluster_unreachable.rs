@@ -9,7 +9,7 @@
 use super::query_errors::{has_wrong_seeds, is_locked_out, list_query_errors};
 use crate::checks::Note;
 use crate::checks::prelude::*;
-use crate::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
 
 /// The situation in which no seed replies and no node is known.
 const NO_SEED_REPLIES: &str = "no_seed_replies";

@@ -11,11 +11,11 @@ mod publish;
 mod regular_pings;
 
 use crate::checks::prelude::*;
-use crate::model::check_limits::Limits;
-use crate::model::formats::format_byte_rate;
-use crate::model::node_snapshot::ClusterInfo;
-use crate::trackers::counter_rates::Counter;
 use publish::{PublishLoad, describe_cure};
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::formats::format_byte_rate;
+use rce_cluster::model::node_snapshot::ClusterInfo;
+use rce_trackers::counter_rates::Counter;
 
 pub(in crate::checks) use publish::note_publish_load;
 pub(in crate::checks) use regular_pings::note_regular_pings;

@@ -6,8 +6,8 @@
 
 use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
-use crate::commands::{COMMANDS, Command, CommandId, Frequency, Need};
-use crate::model::errors::find_denied_user;
+use rce_cluster::commands::{COMMANDS, Command, CommandId, Frequency, Need};
+use rce_cluster::model::errors::find_denied_user;
 
 /// Nodes where the exporter's user lacks the same permissions.
 pub(in crate::checks) struct MissingRights<'a> {

@@ -11,7 +11,7 @@ use crate::checks::data_loss::{find_primary_with_loss, needs_protection};
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
-use crate::model::node_snapshot::ClusterInfo;
+use rce_cluster::model::node_snapshot::ClusterInfo;
 
 /// The situation in which the failed node owns no slots, because it is a replica or was replaced.
 const REPLACED_OR_REPLICA: &str = "replaced_or_replica";

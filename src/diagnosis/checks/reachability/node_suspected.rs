@@ -8,7 +8,7 @@
 use super::bus_links::{describe_bus_difference, find_lost_bus_links, find_unannounced_bus_port};
 use super::flagged_by::{MAX_NAMED, find_flagging_peers};
 use crate::checks::prelude::*;
-use crate::model::finding::NodeGroup;
+use rce_cluster::model::finding::NodeGroup;
 
 /// The situation in which peers do not reach the cluster bus port of a node.
 const BLOCKED_BUS_PORT: &str = "blocked_bus_port";

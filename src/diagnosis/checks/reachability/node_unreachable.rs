@@ -13,7 +13,7 @@ use crate::checks::connections::{ConnectFailure, find_failed_probes, is_at_conne
 use crate::checks::membership::is_forgotten_by_most;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
-use crate::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
 
 /// The situation in which new connections to most nodes fail because of a password or a certificate.
 const CREDENTIALS_OUTDATED: &str = "credentials_outdated";

@@ -3,7 +3,7 @@
 use super::missing_rights::MissingRights;
 use crate::checks::Note;
 use crate::checks::prelude::*;
-use crate::commands::{CONFIG_GET_WARNING, CommandId, Need};
+use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId, Need};
 
 /// The notes on refused optional commands. CONFIG GET has its own, so that nobody grants it together with harmless permissions.
 pub(in crate::checks) fn note_optional_rights(context: &Context<'_>) -> Vec<Note> {

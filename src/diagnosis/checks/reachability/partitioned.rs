@@ -6,7 +6,7 @@
 //! `split_brain` once both sides own the slots. Nodes that do not know each other are reported by `membership_disagrees`.
 
 use crate::checks::prelude::*;
-use crate::shard::Votes;
+use rce_cluster::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "partitioned",

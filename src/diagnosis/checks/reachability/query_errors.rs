@@ -1,7 +1,7 @@
 //! Why nodes and seeds could not be queried.
 
 use crate::checks::prelude::*;
-use crate::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
 
 /// The errors of the members and seeds that could not be queried, each with its label and its cause.
 pub(super) fn list_query_errors<'a>(

@@ -11,7 +11,7 @@ use crate::checks::addresses::find_outdated_addresses;
 use crate::checks::data_loss::{Recovery, choose_recovery};
 use crate::checks::failover::group_candidates;
 use crate::checks::prelude::*;
-use crate::shard::{Presence, Votes, find_root};
+use rce_cluster::shard::{Presence, Votes, find_root};
 
 /// The role of the voting primaries that are down while the quorum is lost.
 const DOWN: &str = "DOWN";

@@ -11,9 +11,9 @@ use super::missing_rights::MissingRights;
 use super::query_errors::{is_locked_out, list_query_errors};
 use crate::checks::addresses::InternalAddresses;
 use crate::checks::prelude::*;
-use crate::commands::Need;
-use crate::model::errors::{ErrorCause, QueryError};
-use crate::shard::Votes;
+use rce_cluster::commands::Need;
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::shard::Votes;
 
 /// The situation in which the exporter does not get the complete replies of some nodes.
 const REPLIES_ARE_CUT_OFF: &str = "replies_are_cut_off";

@@ -7,9 +7,9 @@
 use super::lagging_replica::LaggingReplica;
 use crate::checks::load::{compare_rates, find_load, find_load_cause};
 use crate::checks::prelude::*;
-use crate::model::formats::format_byte_rate;
-use crate::trackers::load::{Activity, NodeLoad, TimeUse};
-use crate::trackers::replication::StreamRates;
+use rce_cluster::model::formats::format_byte_rate;
+use rce_trackers::load::{Activity, NodeLoad, TimeUse};
+use rce_trackers::replication::StreamRates;
 
 /// Bytes of an incomplete write from which it counts as large. A replica reads 16 kB at a time.
 const LARGE_WRITE: u64 = 100_000;

@@ -5,7 +5,7 @@ use super::lagging_replica::LaggingReplica;
 use crate::checks::load::with_roles_for_load;
 use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use crate::checks::prelude::*;
-use crate::model::formats::format_byte_rate;
+use rce_cluster::model::formats::format_byte_rate;
 
 /// Seconds beyond which the rates of the last moments say nothing about when a buffer is full.
 const MAX_FORECAST: f64 = 86_400.0;

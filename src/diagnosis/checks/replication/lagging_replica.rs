@@ -1,8 +1,8 @@
 //! A replica with its lag, as both checks of the lag see it.
 
 use crate::checks::prelude::*;
-use crate::model::node_snapshot::ConnectedReplica;
-use crate::trackers::replication::{LagDetails, LagSource, ReplicationLag};
+use rce_cluster::model::node_snapshot::ConnectedReplica;
+use rce_trackers::replication::{LagDetails, LagSource, ReplicationLag};
 
 /// Seconds without an acknowledgement after which a replica counts as frozen. Replicas acknowledge once a second.
 const FROZEN_AFTER_SECONDS: u64 = 3;

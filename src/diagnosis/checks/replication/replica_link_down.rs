@@ -15,11 +15,11 @@ use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
-use crate::model::errors::ErrorCause;
-use crate::model::finding::NodeGroup;
-use crate::model::formats::join_first;
-use crate::model::node_snapshot::PrimaryLink;
-use crate::shard::{find_key_shortage, is_spare_copy, rank_replicas, replicas_of};
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::finding::NodeGroup;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::node_snapshot::PrimaryLink;
+use rce_cluster::shard::{find_key_shortage, is_spare_copy, rank_replicas, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replica_link_down",

@@ -20,8 +20,8 @@ use crate::checks::framework::remembered::bytes_written;
 use crate::checks::framework::setting_change::with_changes;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::model::event_log::restart::Restart;
-use crate::trackers::replication::FullSyncs;
+use rce_cluster::model::event_log::restart::Restart;
+use rce_trackers::replication::FullSyncs;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "resync_loop",

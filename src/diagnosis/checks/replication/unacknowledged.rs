@@ -2,7 +2,7 @@
 //! lag. The counters of the primary show whether it has refused a command of replication.
 
 use crate::checks::prelude::*;
-use crate::model::node_snapshot::command_counts::CallField;
+use rce_cluster::model::node_snapshot::command_counts::CallField;
 
 /// Bytes of the ping that a primary adds to its replication stream.
 const PING_BYTES: f64 = 14.0;

@@ -5,7 +5,7 @@
 
 use super::failure_causes::{evaluate_requests, find_requests, find_unjudged_errors};
 use crate::checks::prelude::*;
-use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests};
+use rce_trackers::requests::{ErrorLevel, Failure, NodeRequests};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "client_errors",

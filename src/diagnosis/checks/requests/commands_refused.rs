@@ -20,7 +20,7 @@ use super::refusal_rates::{list_paged_refusals, rate_of_refusals};
 use crate::checks::data_loss::find_replicas_that_cannot_save;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
-use crate::trackers::requests::ErrorLevel;
+use rce_trackers::requests::ErrorLevel;
 
 pub static CHECK: Check = check! {
     code: "commands_refused",

@@ -1,10 +1,10 @@
 //! The sentences about failing requests and refused logins: which commands fail, with which error, and how often.
 
 use crate::checks::prelude::*;
-use crate::model::command_kinds::format_command;
-use crate::model::error_codes::{NOAUTH, OTHER};
-use crate::model::formats::{format_number, format_percent, format_rate};
-use crate::trackers::requests::{CommandRates, ErrorLevel, Failure, RequestRates};
+use rce_cluster::model::command_kinds::format_command;
+use rce_cluster::model::error_codes::{NOAUTH, OTHER};
+use rce_cluster::model::formats::{format_number, format_percent, format_rate};
+use rce_trackers::requests::{CommandRates, ErrorLevel, Failure, RequestRates};
 
 /// Share of the calls from which all of them count as failing. The others began before the fault.
 const EVERY: f64 = 0.97;

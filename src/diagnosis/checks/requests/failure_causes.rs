@@ -6,9 +6,9 @@ use super::failing_request_sentences::{
 };
 use crate::checks::impact::find_usual_requests;
 use crate::checks::prelude::*;
-use crate::model::command_kinds::format_command;
-use crate::model::formats::{format_number, format_rate};
-use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
+use rce_cluster::model::command_kinds::format_command;
+use rce_cluster::model::formats::{format_number, format_rate};
+use rce_trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
 
 /// Seconds from which the age of a problem is worth naming.
 const MIN_AGE: f64 = 10.0;

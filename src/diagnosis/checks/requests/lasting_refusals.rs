@@ -5,8 +5,8 @@ use super::failure_causes::find_requests;
 use super::refusal_rates::list_paged_refusals;
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::model::formats::format_number;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::formats::format_number;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds for which the recent rates must show refusals. A single one stays in them for 15 to 20 seconds.
 const MIN_SECONDS: f64 = 24.0;

@@ -8,7 +8,7 @@ use super::failure_causes::find_requests;
 use super::refusal_rates::rate_of_refusals;
 use crate::checks::framework::remembered::last_topology_change;
 use crate::checks::prelude::*;
-use crate::trackers::counter_rates::Counter;
+use rce_trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "redirect_storm",

@@ -1,8 +1,8 @@
 //! Clients that stay with a server after it has left the cluster. It knows no other node, so it cannot redirect them.
 
 use crate::checks::prelude::*;
-use crate::model::cluster_view::NonMember;
-use crate::model::formats::format_number;
+use rce_cluster::model::cluster_view::NonMember;
+use rce_cluster::model::formats::format_number;
 
 /// One finding for each such server. Other checks report a server that has taken the address of a member.
 pub(super) fn evaluate_removed_nodes(context: &Context<'_>) -> Vec<Finding> {

@@ -17,9 +17,9 @@ use super::removed_nodes::evaluate_removed_nodes;
 use crate::checks::Note;
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::model::error_codes::MOVED;
-use crate::model::formats::{format_number, format_rate};
-use crate::trackers::requests::ErrorLevel;
+use rce_cluster::model::error_codes::MOVED;
+use rce_cluster::model::formats::{format_number, format_rate};
+use rce_trackers::requests::ErrorLevel;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "requests_failing",

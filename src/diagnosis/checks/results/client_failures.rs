@@ -10,10 +10,10 @@ use crate::checks::connections::find_refusal;
 use crate::checks::framework::remembered::last_owners;
 use crate::checks::impact::{confirmed_uncovered_slots, find_rate_before_fault};
 use crate::checks::prelude::*;
-use crate::model::client_failures::{ClientFailures, Limited, Shards};
-use crate::model::gap_reason::GapReason;
-use crate::model::slots::SLOT_COUNT;
-use crate::trackers::requests::RateBeforeFault;
+use rce_cluster::model::client_failures::{ClientFailures, Limited, Shards};
+use rce_cluster::model::gap_reason::GapReason;
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_trackers::requests::RateBeforeFault;
 
 /// Usual requests between two polls below which chance explains that many of them are missing.
 const MIN_COMPARED_REQUESTS: f64 = 30.0;

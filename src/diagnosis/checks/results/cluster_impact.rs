@@ -10,8 +10,8 @@ use super::node_service::{Service, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::impact::{find_rate_before_fault, measure_impact};
 use crate::checks::prelude::*;
-use crate::model::impact::{Effect, Impact};
-use crate::trackers::requests::divide;
+use rce_cluster::model::impact::{Effect, Impact};
+use rce_trackers::requests::divide;
 
 impl Context<'_> {
     /// What clients notice in the whole cluster, by effect. `None` if too few nodes replied to tell: without a majority of the

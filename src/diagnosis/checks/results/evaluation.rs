@@ -7,9 +7,9 @@ use crate::checks::data_loss::with_unsaved_nodes;
 use crate::checks::framework::{denied_settings, source};
 use crate::checks::membership::has_dissolved;
 use crate::checks::{CHECKS, Check, CheckSettings, Context, RequiredReplies};
-use crate::model::finding::{CheckState, Severity};
-use crate::model::time::MonotonicTime;
-use crate::trackers::previous_poll::PreviousPoll;
+use rce_cluster::model::finding::{CheckState, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::previous_poll::PreviousPoll;
 
 /// The result of one check in one poll.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use crate::checks::reachability::partitioned;
 use crate::checks::{
     NODE_FAILED, NODE_SUSPECTED, NODE_UNREACHABLE, QUORUM_LOST, SLOTS_UNCOVERED, SPLIT_BRAIN,
 };
-use crate::model::impact::Impact;
+use rce_cluster::model::impact::Impact;
 
 /// The checks whose findings carry a group, the best first. Another check does only if it is more urgent.
 static CARRIERS: [&Check; 7] = [

@@ -2,8 +2,8 @@
 
 use crate::checks::connections::find_refusal;
 use crate::checks::prelude::*;
-use crate::model::cluster_view::ServiceSigns;
-use crate::trackers::requests::NodeRequests;
+use rce_cluster::model::cluster_view::ServiceSigns;
+use rce_trackers::requests::NodeRequests;
 
 /// How a node serves its clients.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -27,8 +27,8 @@ use super::known_settings::{find_disabled_config, nodes_with_settings};
 use super::missing_databases::find_replicas_with_fewer_databases;
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
-use crate::model::service::SELF_HOSTED;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::service::SELF_HOSTED;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "config_drift",

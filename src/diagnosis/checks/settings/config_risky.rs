@@ -33,8 +33,8 @@ use crate::checks::Note;
 use crate::checks::framework::remembered::find_missing_rates;
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
-use crate::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
 use rules::{RULES, Risk, Rule};
 
 pub(in crate::checks) static CHECK: Check = check! {

@@ -6,7 +6,7 @@
 
 use crate::checks::framework::remembered::{setting_before_change, was_changed_in_outage};
 use crate::checks::prelude::*;
-use crate::trackers::settings::{EMERGENCY_VALUES, EmergencyValue, Outages};
+use rce_trackers::settings::{EMERGENCY_VALUES, EmergencyValue, Outages};
 
 /// The emergency values of one poll.
 #[derive(Default)]

@@ -2,7 +2,7 @@
 
 use crate::checks::framework::denied_settings::denies_settings;
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 /// Why a check of all settings cannot be clear; `None` if no node has disabled CONFIG.
 pub(super) fn find_disabled_config(context: &Context<'_>) -> Option<String> {

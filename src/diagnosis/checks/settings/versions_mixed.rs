@@ -5,7 +5,7 @@
 //! For old clients Valkey reports a `redis_version` of 7.2.4. Its own version is in another field, which counts.
 
 use crate::checks::prelude::*;
-use crate::model::server_version::ServerVersion;
+use rce_cluster::model::server_version::ServerVersion;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "versions_mixed",

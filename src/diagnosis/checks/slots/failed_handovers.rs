@@ -2,7 +2,7 @@
 
 use crate::checks::framework::remembered::find_failed_handovers;
 use crate::checks::prelude::*;
-use crate::shard::{link_down_reason, replicas_of};
+use rce_cluster::shard::{link_down_reason, replicas_of};
 
 const MIN_FAILED: u64 = 3;
 

@@ -9,8 +9,8 @@ use crate::checks::data_loss::find_failed_winner;
 use crate::checks::impact::measure_impact;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
-use crate::model::cluster_nodes::NodeTable;
-use crate::model::impact::Effect;
+use rce_cluster::model::cluster_nodes::NodeTable;
+use rce_cluster::model::impact::Effect;
 
 /// The situation in which nodes have a different slot map because they are cut off from the owner.
 const CUT_OFF_FROM_THE_OWNER: &str = "cut_off_from_the_owner";

@@ -12,9 +12,9 @@ use crate::checks::POLL_JITTER;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::model::event_log::stall::StallCause;
-use crate::model::gap_reason::GapReason;
-use crate::trackers::slots::Gap;
+use rce_cluster::model::event_log::stall::StallCause;
+use rce_cluster::model::gap_reason::GapReason;
+use rce_trackers::slots::Gap;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_flapping",

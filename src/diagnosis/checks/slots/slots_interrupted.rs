@@ -5,7 +5,7 @@
 use super::failed_handovers::find_repeated_handovers;
 use super::slots_flapping::find_repeated_gaps;
 use crate::checks::prelude::*;
-use crate::trackers::slots::MAX_GAP_AGE;
+use rce_trackers::slots::MAX_GAP_AGE;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_interrupted",

@@ -20,11 +20,11 @@ use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_cre
 use crate::checks::node_states::describe_last_work;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::model::errors::ErrorCause;
-use crate::model::event_log::restart::RestartSign;
-use crate::model::formats::format_percent;
-use crate::model::impact::Effect;
-use crate::shard::{describe_outdated_epoch, failover_candidates, find_winner};
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::event_log::restart::RestartSign;
+use rce_cluster::model::formats::format_percent;
+use rce_cluster::model::impact::Effect;
+use rce_cluster::shard::{describe_outdated_epoch, failover_candidates, find_winner};
 
 pub static CHECK: Check = check! {
     code: "slots_uncovered",

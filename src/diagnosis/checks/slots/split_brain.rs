@@ -11,8 +11,8 @@ use crate::checks::framework::remembered::measure_own_writes;
 use crate::checks::impact::measure_impact;
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
-use crate::model::impact::Effect;
-use crate::shard::{SinceCopy, Votes, find_loss_proof};
+use rce_cluster::model::impact::Effect;
+use rce_cluster::shard::{SinceCopy, Votes, find_loss_proof};
 
 pub static CHECK: Check = check! {
     code: "split_brain",

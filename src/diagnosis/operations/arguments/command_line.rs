@@ -6,7 +6,7 @@ use std::path::Path;
 use clap::{Args, Command, FromArgMatches};
 
 use super::{Operation, Repair};
-use crate::model::shell_quote::quote_for_shell;
+use rce_cluster::model::shell_quote::quote_for_shell;
 
 thread_local! {
     /// Building the definition takes far longer than reading a call.

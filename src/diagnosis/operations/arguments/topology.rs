@@ -3,9 +3,9 @@
 use clap::Args;
 
 use super::values::{parse_node, parse_slots, parse_source};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::slots::SlotSet;
 use crate::operations::topology::promote::Request;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::slots::SlotSet;
 
 /// Arguments of `repair promote`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use crate::model::address::Address;
-use crate::model::slots::SlotSet;
-use crate::parse::{is_slot_range, parse_slot_range};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::parse::{is_slot_range, parse_slot_range};
 
 const WITHOUT_LOGIN: &str =
     "wanted an address without a login: let repair ask for it, or put the password into REDISCLI_AUTH";

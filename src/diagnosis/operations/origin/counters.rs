@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_view::Member;
-use crate::shard::FLUSHES;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::shard::FLUSHES;
 
 /// The commands by which a node gets a slot. Redis 6.2 counts all subcommands of `CLUSTER` as one.
 const ASSIGNMENTS: [&str; 6] = [

@@ -2,10 +2,10 @@
 
 use super::Origin;
 use super::counters::Counters;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::info::Info;
-use crate::model::time::WallTime;
-use crate::shard::{LossProof, SinceCopy, has_imported_keys, has_more_flushes, is_most_lost};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::info::Info;
+use rce_cluster::model::time::WallTime;
+use rce_cluster::shard::{LossProof, SinceCopy, has_imported_keys, has_more_flushes, is_most_lost};
 
 impl Origin {
     /// What the replies show about a primary that owns slots of the saved `keys` now.

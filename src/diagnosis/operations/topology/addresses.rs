@@ -1,9 +1,9 @@
 //! Finds the node that had an address.
 
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
 use crate::operations::nodes::parse_target;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 
 /// The only member that does not reply and had the address `name`. Another server may have that address now.
 pub fn find_former_holder(view: &ClusterView, name: &str) -> Option<NodeId> {

@@ -7,13 +7,13 @@ use itertools::Itertools;
 
 use super::meet::Server;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying, list_nodes};
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::plural::format_count;
-use crate::model::server_version::Feature;
-use crate::model::slots::SlotSet;
-use crate::shard::{Liveness, find_liveness, find_root, list_replicas};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::{Liveness, find_liveness, find_root, list_replicas};
 
 /// The arguments of `repair assign`.
 #[derive(Clone, Debug, Default)]

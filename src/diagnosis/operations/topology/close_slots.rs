@@ -5,12 +5,12 @@ use std::time::Duration;
 use super::assign::Census;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
-use crate::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::plural::format_count;
-use crate::model::slots::SlotSet;
 use crate::operations::room::Overflow;
-use crate::shard::{MemoryUse, Presence, has_orphans_from_file, is_serving};
+use rce_cluster::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::{MemoryUse, Presence, has_orphans_from_file, is_serving};
 
 /// The timeout of `MIGRATE`. The owner is blocked while it waits for the target, and must not be flagged as failed in that time.
 pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {

@@ -2,10 +2,10 @@
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_gone;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::plural::format_count;
-use crate::shard::is_working;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::shard::is_working;
 
 /// The fewest nodes from which `redis-cli` creates a cluster.
 const SMALLEST_CLUSTER: usize = 3;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// The code of each library of a node, by its name.
 pub type Libraries = BTreeMap<String, Vec<u8>>;

@@ -4,12 +4,12 @@ use std::fmt;
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, list_nodes};
 use super::requirements::list_connected;
-use crate::model::address::{Address, Target};
-use crate::model::cluster_nodes::{NodeId, NodeRow};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::format_keys;
-use crate::model::slots::SlotSet;
-use crate::shard::{find_key_shortage, find_winner};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::{NodeId, NodeRow};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::{find_key_shortage, find_winner};
 
 /// A server that replies, and that need not be a member of the cluster.
 #[derive(Clone, Debug)]

@@ -4,12 +4,12 @@ use std::fmt::Display;
 
 use itertools::Itertools;
 
-use crate::model::address::Target;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::join_first;
-use crate::model::shell_quote::quote_for_shell;
 use crate::operations::decision::Announcement;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::shell_quote::quote_for_shell;
 
 /// A plan, or why there is none.
 pub type Decision<T = ()> = Result<Plan<T>, Stop>;

@@ -5,11 +5,13 @@ mod risks;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying};
 use super::requirements::{require_agreement, require_connected, require_gone};
 use crate::checks::addresses::find_correcting_meeting;
-use crate::model::address::Address;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::plural::format_count;
-use crate::shard::{KeyShortage, Liveness, Votes, find_key_shortage, find_liveness, find_root, is_serving};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::shard::{
+    KeyShortage, Liveness, Votes, find_key_shortage, find_liveness, find_root, is_serving,
+};
 use risks::{judge_handover, judge_replacement};
 
 /// The arguments of `repair promote`.

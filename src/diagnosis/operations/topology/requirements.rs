@@ -1,9 +1,9 @@
 //! What operations require of a node before they replace it or change it, and of the other nodes afterwards.
 
 use super::plan::{Stop, list_nodes};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::slots::SlotSet;
-use crate::shard::{Liveness, Presence, find_liveness};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::shard::{Liveness, Presence, find_liveness};
 
 /// Succeeds if a node can be replaced: it is stopped, or it serves nobody and the person has stated with `flag` that it is gone.
 pub(super) fn require_gone(

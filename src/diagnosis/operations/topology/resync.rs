@@ -2,12 +2,12 @@
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying};
 use super::requirements::require_connected;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::format_keys;
-use crate::model::node_snapshot::ConnectedReplica;
-use crate::model::plural::format_count;
-use crate::shard::{is_loss, is_serving, replicas_in_sync};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::node_snapshot::ConnectedReplica;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::shard::{is_loss, is_serving, replicas_in_sync};
 
 /// Decides how to resync a replica. The terms are its primary. The commands that attach it again are not part of the plan, because
 /// they need the announced address of the primary.

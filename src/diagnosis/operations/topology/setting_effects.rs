@@ -1,10 +1,10 @@
 //! Computes what a new value of a setting would do to a node as it is now.
 
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::eviction::Eviction;
-use crate::model::formats::format_bytes;
-use crate::model::plural::format_count;
-use crate::shard::{MemoryUse, replicas_in_sync};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::shard::{MemoryUse, replicas_in_sync};
 
 /// Milliseconds below which a node timeout is a mistake of the unit: any pause of a server would then cause a failover.
 const MIN_NODE_TIMEOUT: u64 = 500;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::panel::{Column, ColumnSource, Kind, Look, Panel, Query};
 use super::queries::{HALF_MINUTES, Scope};
 use super::style::{map_states, to_number};
-use crate::checks::CHECKS;
+use rce_diagnosis::checks::CHECKS;
 
 pub(super) fn refer_to_data_source() -> Value {
     json!({ "type": "prometheus", "uid": "${datasource}" })

@@ -2,9 +2,9 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::checks::{CHECKS, Check};
-use crate::model::check_limits::Limits;
-use crate::model::finding::Severity;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::{CHECKS, Check};
 
 /// A value, the text that is shown for it, and its colour.
 pub(super) type State = (&'static str, &'static str, &'static str);

@@ -1,8 +1,8 @@
 //! Groups nodes whose node tables (CLUSTER NODES) agree, for the page and the API.
 
 use super::grouping::group_by_key;
-use crate::model::cluster_nodes::FailureFlag;
-use crate::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// Nodes whose tables show the same slot map and flag the same nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]

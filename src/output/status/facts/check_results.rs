@@ -2,11 +2,11 @@
 
 use itertools::Itertools;
 
-use crate::advice::{Causes, LastResort, MarkedStep, Reader};
-use crate::checks::CheckResult;
-use crate::model::finding::{CheckState, Finding};
-use crate::model::time::MonotonicTime;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::{CheckState, Finding};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::advice::{Causes, LastResort, MarkedStep, Reader};
+use rce_diagnosis::checks::CheckResult;
 
 /// A finding with all that the report shows about it.
 pub(in crate::status) struct ReportedFinding<'a> {

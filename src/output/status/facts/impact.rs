@@ -1,8 +1,8 @@
 //! What faults cost clients: at the top of the page and of the report of `check`, and the key `impact` in JSON.
 
-use crate::model::finding::Finding;
-use crate::model::impact::Impact;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::Finding;
+use rce_cluster::model::impact::Impact;
 
 /// The effects on clients that are present now; `None` if it is not known whether there are any.
 pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {

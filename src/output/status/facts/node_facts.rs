@@ -1,12 +1,12 @@
 //! Facts about one node, collected from its replies, the cluster view and earlier polls for the status page and the API.
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::QueryError;
-use crate::model::node_snapshot::{NodeSnapshot, Replication};
-use crate::poll_result::PollResult;
-use crate::trackers::counter_rates::Counter;
-use crate::trackers::replication::ReplicationLag;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
+use rce_trackers::counter_rates::Counter;
+use rce_trackers::replication::ReplicationLag;
 
 /// Why a known node was not queried in a poll.
 pub(in crate::status) const NOT_QUERIED: &str = "address unknown, or discovered only in this poll";

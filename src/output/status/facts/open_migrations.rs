@@ -2,10 +2,10 @@
 //! progress, but good to know for anyone who looks at the cluster.
 
 use super::node_facts::node_label;
-use crate::model::formats::{format_bytes, format_percent, format_seconds};
-use crate::model::plural::format_count;
-use crate::poll_result::PollResult;
-use crate::trackers::migrations::SlotTransfer;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::formats::{format_bytes, format_percent, format_seconds};
+use rce_cluster::model::plural::format_count;
+use rce_trackers::migrations::SlotTransfer;
 
 /// Returns one line per open migration: slots, source, target, mechanism, age, keys left at the source.
 pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator<Item = String> {

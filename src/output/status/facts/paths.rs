@@ -1,7 +1,7 @@
 //! The paths of pages, for links on other pages and in JSON.
 
-use crate::incidents::Incident;
 use crate::status::ClusterStatus;
+use rce_analysis::incidents::Incident;
 
 /// Encodes a name as a segment of a URL path.
 pub(in crate::status) fn encode_path_segment(name: &str) -> String {

@@ -1,9 +1,9 @@
 //! What the page and the JSON API show of the load of one shard.
 
 use super::shards::Shard;
-use crate::model::cluster_view::Member;
-use crate::poll_result::PollResult;
-use crate::trackers::load::{CommandTime, Point};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_trackers::load::{CommandTime, Point};
 
 /// Number of commands in a row.
 const MAX_COMMANDS: usize = 3;

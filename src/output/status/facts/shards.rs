@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::cluster_view::ClusterView;
-use crate::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 
 /// Number of shard colours, used in rotation: CSS classes `s0`, `s1`, …
 const SHARD_COLOURS: usize = 8;

@@ -2,8 +2,8 @@
 
 use std::fmt::Result;
 
-use crate::model::slots::SLOT_COUNT;
-use crate::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::slots::SLOT_COUNT;
 
 /// Returns what `write` writes.
 pub(in crate::status) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> String {

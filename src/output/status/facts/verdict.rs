@@ -1,9 +1,9 @@
 //! The verdict on a cluster, and on pasted text.
 
-use crate::checks::RequiredReplies;
-use crate::model::finding::{CheckState, Severity};
-use crate::paste::PasteResult;
-use crate::poll_result::PollResult;
+use rce_analysis::paste::PasteResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::{CheckState, Severity};
+use rce_diagnosis::checks::RequiredReplies;
 
 /// The verdict on a whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

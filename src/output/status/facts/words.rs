@@ -1,7 +1,7 @@
 //! Words about plans and pasted text that are the same in JSON and on a terminal.
 
-use crate::maintenance::slot_moves::{Goal, Measure, MovePlan};
-use crate::paste::SkipReason;
+use rce_analysis::maintenance::slot_moves::{Goal, Measure, MovePlan};
+use rce_analysis::paste::SkipReason;
 
 pub(in crate::status) fn describe_goal(plan: &MovePlan) -> String {
     match plan.goal {

@@ -5,20 +5,20 @@ use serde_json::{Value as Json, json};
 
 use super::incident::incident_to_json;
 use super::{check_report, shard_load};
-use crate::model::cluster_nodes::{FailureFlag, Role};
-use crate::model::cluster_view::ClusterView;
-use crate::model::event_log::restart::{Restart, RestartSign};
-use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::event_log::stall::{Stall, StallCause};
-use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
-use crate::model::finding::{Severity, Subject};
-use crate::model::migration::OpenMigration;
-use crate::model::time::Now;
-use crate::poll_result::PollResult;
 use crate::status::ClusterStatus;
 use crate::status::facts::agreeing_nodes::{AgreeingNodes, distinct_slot_maps, group_agreeing_nodes};
 use crate::status::facts::node_facts::{NodeFacts, node_label};
 use crate::status::facts::verdict::Verdict;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::{FailureFlag, Role};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::event_log::restart::{Restart, RestartSign};
+use rce_cluster::model::event_log::setting_event::SettingEvent;
+use rce_cluster::model::event_log::stall::{Stall, StallCause};
+use rce_cluster::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
+use rce_cluster::model::finding::{Severity, Subject};
+use rce_cluster::model::migration::OpenMigration;
+use rce_cluster::model::time::Now;
 
 /// Version of the schema.
 const VERSION: u32 = 1;

@@ -2,19 +2,19 @@
 
 use serde_json::{Map, Value as Json, json};
 
-use crate::advice::{self, LastResort, MarkedStep, Reader, ShellCommand, Step};
-use crate::checks::Note;
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::finding::{Change, EvidenceValue, Finding, Subject};
-use crate::model::impact::Impact;
-use crate::model::time::WallClock;
-use crate::poll_result::PollResult;
 use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
 };
 use crate::status::facts::impact::current_impacts;
 use crate::status::facts::node_facts::node_label;
 use crate::status::facts::verdict::compute_verdict;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::finding::{Change, EvidenceValue, Finding, Subject};
+use rce_cluster::model::impact::Impact;
+use rce_cluster::model::time::WallClock;
+use rce_diagnosis::advice::{self, LastResort, MarkedStep, Reader, ShellCommand, Step};
+use rce_diagnosis::checks::Note;
 
 /// Returns the report as JSON, version 1 of the schema.
 pub fn render_json<'a>(results: impl Iterator<Item = &'a PollResult>) -> Json {

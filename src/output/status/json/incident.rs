@@ -3,10 +3,10 @@
 use serde_json::{Value as Json, json};
 
 use super::check_report::changes_to_json;
-use crate::incidents::{Basis, Incident, Period, Timeline};
-use crate::model::time::{MonotonicTime, Now};
 use crate::status::ClusterStatus;
 use crate::status::facts::paths::find_incident_path;
+use rce_analysis::incidents::{Basis, Incident, Period, Timeline};
+use rce_cluster::model::time::{MonotonicTime, Now};
 
 pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) -> Json {
     let (now, harm, worst) = (status.now, &incident.harm, &incident.worst);

@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::maintenance::slot_moves::{Load, Measure, Move, MovePlan};
 use crate::status::facts::words::{describe_assumption, describe_goal};
+use rce_analysis::maintenance::slot_moves::{Load, Measure, Move, MovePlan};
 
 /// Returns the plan as JSON, version 1 of the schema.
 pub fn render_json(cluster: &str, plan: &MovePlan) -> Json {

@@ -3,9 +3,9 @@
 use serde_json::{Value as Json, json};
 
 use super::check_report::cluster_to_json;
-use crate::paste::{JudgedReply, Lines, PasteResult};
 use crate::status::facts::verdict::compute_paste_verdict;
 use crate::status::facts::words::describe_skip_reason;
+use rce_analysis::paste::{JudgedReply, Lines, PasteResult};
 
 /// Returns the report as JSON: that of a live cluster, with the key `paste`.
 #[doc(hidden)]

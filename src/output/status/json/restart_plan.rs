@@ -3,8 +3,8 @@
 use serde_json::{Value as Json, json};
 
 use super::stop_answer;
-use crate::maintenance::restart_plan::{RestartPlan, RestartStep};
-use crate::model::cluster_view::ClusterView;
+use rce_analysis::maintenance::restart_plan::{RestartPlan, RestartStep};
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// Returns the plan as JSON, version 1 of the schema.
 pub fn render_json(cluster: &str, plan: &RestartPlan) -> Json {

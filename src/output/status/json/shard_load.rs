@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use crate::status::ClusterStatus;
 use crate::status::facts::shard_row::{ShardRow, list_rows};
 use crate::status::facts::shards::group_by_shard;
-use crate::trackers::load::{Figure, STEP_SECONDS, ShardSeries};
+use rce_trackers::load::{Figure, STEP_SECONDS, ShardSeries};
 
 /// Returns the text of the reply. Each shard becomes text by itself: as values, 500 shards would take ten megabytes.
 pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String {

@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::check_report::{evidence_to_json, subject_to_json};
-use crate::maintenance::ok_to_stop::{Reason, StopAnswer};
+use rce_analysis::maintenance::ok_to_stop::{Reason, StopAnswer};
 
 /// Returns the answer as JSON, version 1 of the schema. `polled_at` is the Unix time of the poll that it is made from.
 pub fn render_json(cluster: &str, answer: &StopAnswer, polled_at: Option<f64>) -> Json {

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use url::form_urlencoded::Serializer;
 
 use super::html::render_name;
-use crate::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::cluster_labels::ClusterLabels;
 
 /// The headings of the links, in the order of [`ClusterLabels::KEYS`].
 const HEADINGS: [&str; 2] = ["Owner", "Environment"];

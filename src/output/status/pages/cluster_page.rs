@@ -5,16 +5,16 @@ use maud::{Markup, html};
 use super::headline::{Headline, render_changes};
 use super::html::{Page, render_badge, render_name, render_time_ago, truncate, verdict_class};
 use super::{events, findings, incidents, migrations, reachability_matrix, shard_load, shards, slot_map};
-use crate::advice::Causes;
-use crate::model::formats::format_seconds;
-use crate::model::plural::format_count;
-use crate::model::service::SELF_HOSTED;
-use crate::poll_result::PollResult;
 use crate::status::ClusterStatus;
 use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::shards::group_by_shard;
 use crate::status::facts::text::format_covered_slots;
 use crate::status::facts::{check_results, impact, open_migrations};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::formats::format_seconds;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::service::SELF_HOSTED;
+use rce_diagnosis::advice::Causes;
 
 /// Renders the page of a cluster.
 pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {

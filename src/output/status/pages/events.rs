@@ -6,16 +6,16 @@ use std::cmp::Reverse;
 use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, render_time_ago, truncate};
-use crate::model::event_log::phrase::{MAX_NAMED, Part};
-use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS};
-use crate::model::finding::Severity;
-use crate::model::formats::{format_seconds, join_first};
-use crate::model::plural::format_count;
-use crate::model::time::{MonotonicTime, Now};
-use crate::poll_result::PollResult;
 use crate::status::facts::verdict::Verdict;
-use crate::trackers::migrations::Reshard;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::event_log::phrase::{MAX_NAMED, Part};
+use rce_cluster::model::event_log::setting_event::SettingEvent;
+use rce_cluster::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS};
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::formats::{format_seconds, join_first};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::{MonotonicTime, Now};
+use rce_trackers::migrations::Reshard;
 
 /// Maximum number of lines on the page.
 const MAX_EVENTS: usize = 40;

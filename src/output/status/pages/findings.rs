@@ -9,18 +9,18 @@ use super::html::{
     render_badge, render_command, render_comment, render_duration, render_tick, truncate, verdict_class,
 };
 use super::runbook_pages;
-use crate::advice::{Causes, EffectKind, MarkedStep, RootCause, ShellCommand, has_commands};
-use crate::checks::CheckResult;
-use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{EvidenceValue, Finding, Severity};
-use crate::model::operator::Operator;
-use crate::model::plural::format_count;
-use crate::model::time::{Now, WallTime};
-use crate::parse::client_list::RedirectedClients;
-use crate::parse::slow_log::SlowCommand;
-use crate::poll_result::PollResult;
 use crate::status::facts::impact::{find_own_impact, format_impact};
 use crate::status::facts::verdict::Verdict;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Severity};
+use rce_cluster::model::operator::Operator;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::{Now, WallTime};
+use rce_cluster::parse::client_list::RedirectedClients;
+use rce_cluster::parse::slow_log::SlowCommand;
+use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep, RootCause, ShellCommand, has_commands};
+use rce_diagnosis::checks::CheckResult;
 
 /// Number of findings per check that are visible without unfolding.
 const EXPANDED_FINDINGS: usize = 3;

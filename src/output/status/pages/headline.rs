@@ -4,11 +4,11 @@
 use maud::{Markup, html};
 
 use super::html::truncate;
-use crate::checks::CheckResult;
-use crate::model::finding::{CHANGED_AT_SAME_TIME, Change, Finding, Severity};
-use crate::poll_result::PollResult;
 use crate::status::facts::open_migrations::format_running_reshard;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::{CHANGED_AT_SAME_TIME, Change, Finding, Severity};
+use rce_diagnosis::checks::CheckResult;
 
 /// What matters most about a cluster now.
 pub(super) enum Headline<'a> {

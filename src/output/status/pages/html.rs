@@ -7,11 +7,11 @@ use std::borrow::Cow;
 
 use maud::{DOCTYPE, Markup, html};
 
-use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::Severity;
-use crate::model::formats::format_seconds;
-use crate::model::time::{MonotonicTime, Now};
 use crate::status::facts::verdict::Verdict;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::formats::format_seconds;
+use rce_cluster::model::time::{MonotonicTime, Now};
 
 /// The stylesheet of all pages, served as `/assets/page.css`.
 pub const STYLESHEET: &str = include_str!("page.css");
@@ -178,6 +178,6 @@ pub(super) fn truncate(text: &str) -> Cow<'_, str> {
 /// Renders the comment of a command, if it has one. A caution stands out.
 pub(super) fn render_comment(comment: &str) -> Markup {
     html! {
-        @if !comment.is_empty() { p.caution.(if crate::advice::is_caution(comment) { "bad" } else { "quiet" }) { (comment) } }
+        @if !comment.is_empty() { p.caution.(if rce_diagnosis::advice::is_caution(comment) { "bad" } else { "quiet" }) { (comment) } }
     }
 }

@@ -9,13 +9,13 @@ use maud::{Markup, html};
 
 use super::headline::render_changes;
 use super::html::{Page, render_badge, render_name, render_time_ago, verdict_class};
-use crate::incidents::{Incident, MAX_AGE, Timeline};
-use crate::model::time::WallClock;
 use crate::status::ClusterStatus;
 use crate::status::facts::paths::{encode_path_segment, find_incident_path};
 use crate::status::facts::verdict::Verdict;
 use figures::{describe_omitted, list_figures, list_timelines};
 use follow_ups::render_follow_ups;
+use rce_analysis::incidents::{Incident, MAX_AGE, Timeline};
+use rce_cluster::model::time::WallClock;
 
 pub(super) use follow_ups::render_remaining_steps;
 pub use markdown::render_incident_markdown;

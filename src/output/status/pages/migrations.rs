@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use crate::poll_result::PollResult;
 use crate::status::facts::open_migrations::{format_running_reshard, format_transfers};
+use rce_analysis::poll_result::PollResult;
 
 /// Renders the section "Slot migrations", if there is more to show than the line about a reshard.
 pub(super) fn render_section(result: &PollResult) -> Markup {

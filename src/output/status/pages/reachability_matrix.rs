@@ -5,13 +5,13 @@
 use maud::{Markup, html};
 
 use super::html::{render_name, truncate};
-use crate::model::cluster_nodes::FailureFlag;
-use crate::model::cluster_view::ClusterView;
-use crate::model::formats::format_seconds;
-use crate::model::plural::format_count;
 use crate::status::facts::agreeing_nodes::{AgreeingNodes, distinct_slot_maps, group_agreeing_nodes};
 use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::node_facts::NOT_QUERIED;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::formats::format_seconds;
+use rce_cluster::model::plural::format_count;
 
 /// Up to this number of nodes each has its own row and column.
 const MAX_UNMERGED_NODES: usize = 16;

@@ -8,13 +8,13 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
 use super::html::{Page, render_badge, render_command, render_comment};
-use crate::advice::{to_anchor, write_runbook};
-use crate::checks::{CHECKS, Check};
-use crate::model::formats::join_first;
-use crate::model::markdown_escape::escape_markdown;
-use crate::model::units::format_duration;
 use crate::status::ClusterStatus;
 use crate::status::facts::verdict::Verdict;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::markdown_escape::escape_markdown;
+use rce_cluster::model::units::format_duration;
+use rce_diagnosis::advice::{to_anchor, write_runbook};
+use rce_diagnosis::checks::{CHECKS, Check};
 
 /// Renders the page of a check's runbook.
 pub fn render_runbook(check: &Check) -> String {
@@ -150,7 +150,7 @@ fn render_console_block(block: &str) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::advice::{PROCEDURES_PAGE, write_procedures};
+    use rce_diagnosis::advice::{PROCEDURES_PAGE, write_procedures};
 
     #[test]
     fn renders_markdown_and_escapes_html() {

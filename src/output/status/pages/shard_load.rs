@@ -8,18 +8,18 @@ use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, truncate};
 use super::shards::find_severities;
-use crate::model::command_kinds::format_command;
-use crate::model::finding::Severity;
-use crate::model::formats::{format_response_time, format_short_percent};
-use crate::model::plural::format_count;
-use crate::model::time::Now;
-use crate::poll_result::PollResult;
 use crate::status::facts::shard_row::{ShardRow, list_rows};
 use crate::status::facts::shards::Shard;
 use crate::status::facts::verdict::Verdict;
-use crate::trackers::load::{Figure, Point, STEP_SECONDS};
 use chart::Chart;
 use marks::Marks;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::command_kinds::format_command;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::formats::{format_response_time, format_short_percent};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::Now;
+use rce_trackers::load::{Figure, Point, STEP_SECONDS};
 
 /// Up to this number of shards, all rows are shown in the order of their slots.
 const MAX_PLAIN_ROWS: usize = 8;

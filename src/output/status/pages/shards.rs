@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, render_table_head, truncate};
-use crate::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
-use crate::model::cluster_nodes::Role;
-use crate::model::finding::Severity;
-use crate::model::formats::{format_bytes, format_response_time, format_seconds};
-use crate::model::node_snapshot::PrimaryLink;
-use crate::model::plural::format_count;
-use crate::poll_result::PollResult;
 use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts};
 use crate::status::facts::shards::Shard;
 use crate::status::facts::verdict::Verdict;
+use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::formats::{format_bytes, format_response_time, format_seconds};
+use rce_cluster::model::node_snapshot::PrimaryLink;
+use rce_cluster::model::plural::format_count;
 
 /// Up to this number of nodes no shard is folded.
 const MAX_UNFOLDED_NODES: usize = 9;

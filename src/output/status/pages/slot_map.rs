@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::html::truncate;
-use crate::model::cluster_view::ClusterView;
-use crate::model::migration::OpenMigration;
-use crate::model::plural::format_count;
-use crate::model::slots::{SLOT_COUNT, SlotSet};
-use crate::poll_result::PollResult;
 use crate::status::facts::node_facts::node_label;
 use crate::status::facts::shards::Shard;
 use crate::status::facts::text::format_covered_slots;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::migration::OpenMigration;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 
 /// Number of slots per row of the grid.
 const SLOTS_PER_ROW: u16 = 256;

@@ -8,16 +8,16 @@ use super::cluster_filter::ClusterFilter;
 use super::headline::Headline;
 use super::html::{Page, render_badge, render_name, render_table_head, render_time_ago, verdict_class};
 use super::incidents;
-use crate::advice::Causes;
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::finding::Severity;
-use crate::model::plural::{choose_form, format_count};
-use crate::poll_result::PollResult;
 use crate::status::ClusterStatus;
 use crate::status::facts::impact::format_impact;
 use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::text::format_covered_slots;
 use crate::status::facts::verdict::{Verdict, worst_verdict};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::plural::{choose_form, format_count};
+use rce_diagnosis::advice::Causes;
 
 /// Seconds between two refreshes until a cluster has a result with its own interval.
 const DEFAULT_REFRESH_SECONDS: f64 = 5.0;

@@ -6,15 +6,6 @@ use std::sync::Arc;
 use itertools::Itertools;
 
 use super::lines::{write_line, write_list};
-use crate::advice::{self, MarkedStep, Reader, ShellCommand};
-use crate::checks::{CheckResult, Note};
-use crate::model::cluster_view::ClusterView;
-use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::{EvidenceValue, Finding, Severity};
-use crate::model::formats::format_seconds;
-use crate::model::formats::join_first;
-use crate::model::plural::format_count;
-use crate::poll_result::PollResult;
 use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
 };
@@ -22,6 +13,15 @@ use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::text::{format_covered_slots, write_to_string};
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use crate::status::facts::{impact, open_migrations};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Severity};
+use rce_cluster::model::formats::format_seconds;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::plural::format_count;
+use rce_diagnosis::advice::{self, MarkedStep, Reader, ShellCommand};
+use rce_diagnosis::checks::{CheckResult, Note};
 
 /// Parameters of the ANSI sequences for summaries and for commands.
 const BOLD: &str = "1";

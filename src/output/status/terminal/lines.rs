@@ -2,7 +2,7 @@
 
 use std::fmt::{Result, Write};
 
-use crate::model::control_characters::replace_control_characters;
+use rce_cluster::model::control_characters::replace_control_characters;
 
 /// Writes one line with text from outside, which can neither control a terminal nor begin a line of its own.
 pub(super) fn write_line(out: &mut String, line: &str) -> Result {

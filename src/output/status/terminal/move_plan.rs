@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use crate::maintenance::slot_moves::{Load, Measure, Move, MovePlan};
-use crate::model::cluster_view::ClusterView;
-use crate::model::formats::{format_bytes, format_seconds};
-use crate::model::plural::{choose_form, format_count};
 use crate::status::facts::text::write_to_string;
 use crate::status::facts::words::{describe_assumption, describe_goal};
+use rce_analysis::maintenance::slot_moves::{Load, Measure, Move, MovePlan};
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::formats::{format_bytes, format_seconds};
+use rce_cluster::model::plural::{choose_form, format_count};
 
 /// Stands for a load after the plan that would be a guess.
 const UNKNOWN: &str = "?";

@@ -4,16 +4,16 @@ use std::fmt::Write;
 
 use super::check_report::{TextOptions, list_by_reason, write_all_findings, write_note};
 use super::lines::write_list;
-use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::Severity;
-use crate::model::formats::join_first;
-use crate::model::grouping::group_by;
-use crate::paste::{JudgedReply, Lines, PasteResult, ReplyKind};
 use crate::status::facts::check_results::unknown_checks;
 use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::text::write_to_string;
 use crate::status::facts::verdict::{Verdict, compute_paste_verdict};
 use crate::status::facts::words::describe_skip_reason;
+use rce_analysis::paste::{JudgedReply, Lines, PasteResult, ReplyKind};
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::grouping::group_by;
 
 /// Maximum number of nodes in the first line, and of ranges of lines for each text and reason. JSON has all of them.
 const MAX_LISTED: usize = 12;

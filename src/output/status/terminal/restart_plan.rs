@@ -3,9 +3,9 @@
 use std::fmt::Write;
 
 use super::stop_answer;
-use crate::maintenance::restart_plan::{RestartPlan, RestartStep, RestartedNode};
-use crate::model::plural::format_count;
 use crate::status::facts::text::write_to_string;
+use rce_analysis::maintenance::restart_plan::{RestartPlan, RestartStep, RestartedNode};
+use rce_cluster::model::plural::format_count;
 
 /// Returns the plan as text.
 pub fn render_text(cluster: &str, plan: &RestartPlan) -> String {

@@ -4,10 +4,10 @@ use std::fmt::Write;
 
 use super::check_report::write_evidence;
 use super::lines::{write_line, write_list};
-use crate::maintenance::named_nodes::list_named_handovers;
-use crate::maintenance::ok_to_stop::{Answer, Reason, StopAnswer};
-use crate::model::cluster_view::ClusterView;
 use crate::status::facts::text::write_to_string;
+use rce_analysis::maintenance::named_nodes::list_named_handovers;
+use rce_analysis::maintenance::ok_to_stop::{Answer, Reason, StopAnswer};
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// Returns the answer as text. The first line has the answer in one word.
 pub fn render_text(cluster: &str, answer: &StopAnswer) -> String {

@@ -10,7 +10,7 @@ use secrecy::{ExposeSecret, SecretString};
 use crate::bounded_read::read_file;
 use crate::config::file::MAX_BYTES;
 use crate::config::seed::Seed;
-use crate::model::text_encoding::convert_to_utf8;
+use rce_cluster::model::text_encoding::convert_to_utf8;
 
 /// What a password file contains.
 pub(super) enum PasswordFile {

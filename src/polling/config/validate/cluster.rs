@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::checks::{CHECKS, CheckSettings};
 use crate::config::credentials::is_command_line;
 use crate::config::errors::{Section, Suggestion, suggest};
 use crate::config::raw::RawCluster;
@@ -14,14 +13,15 @@ use crate::config::read::Keys;
 use crate::config::seed::{self, Seed};
 use crate::config::tls_key::TlsKey;
 use crate::config::{Cluster, Credentials, PasswordProgram, Secret, Tls};
-use crate::model::address::{Address, Target};
-use crate::model::check_limits::Expect;
-use crate::model::cluster_labels::ClusterLabels;
-use crate::model::control_characters::is_misleading;
-use crate::model::operator::Operator;
-use crate::model::service::ServiceSettings;
-use crate::model::shell_quote::quote_for_shell;
-use crate::model::units::{Text, quote_value};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::check_limits::Expect;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::control_characters::is_misleading;
+use rce_cluster::model::operator::Operator;
+use rce_cluster::model::service::ServiceSettings;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::model::units::{Text, quote_value};
+use rce_diagnosis::checks::{CHECKS, CheckSettings};
 
 /// Longest name of a cluster, of its owner and of its environment, in bytes.
 const LONGEST_NAME: usize = 128;

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use crate::config::errors::Report;
 use crate::config::{Cluster, Secret, Tls, describe_path, tls_files, tls_key};
-use crate::model::address::Target;
+use rce_cluster::model::address::Target;
 
 const NO_HOST: &str =
     "the host is no IPv4 address and no valid host name: an address has four numbers from 0 to 255";

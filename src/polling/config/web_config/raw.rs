@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Deserializer};
 
 use super::super::read::Keys;
-use crate::model::units::{self, Text};
+use rce_cluster::model::units::{self, Text};
 
 /// Holds hashes and keys: none of these types implements `Debug`.
 #[derive(Default, Deserialize)]

@@ -12,7 +12,7 @@ use super::super::errors::{Section, suggest};
 use super::super::tls_files::{self, WatchedFiles};
 use super::client_certificates::{self, Verifier, authority_verifier};
 use super::raw::{Names, RawServerTls};
-use crate::model::units::{Text, quote_value};
+use rce_cluster::model::units::{Text, quote_value};
 
 /// HTTP/2 in the list of protocols of a handshake (ALPN).
 pub const HTTP2: &[u8] = b"h2";

@@ -9,7 +9,7 @@ use bcrypt::HashParts;
 use secrecy::SecretString;
 
 use super::super::errors::Section;
-use crate::model::units::Text;
+use rce_cluster::model::units::Text;
 
 /// Costs that bcrypt supports.
 const COSTS: std::ops::RangeInclusive<u32> = 4..=31;

@@ -4,9 +4,9 @@ use std::io;
 
 use rustls::{AlertDescription, CertificateError, Error, OtherError};
 
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use crate::model::time::WallTime;
 use crate::query::protocol_detection::plain_port_error;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::time::WallTime;
 
 /// Classifies the error that ended a handshake.
 pub(super) fn classify_handshake_error(error: &io::Error) -> ClassifiedError {

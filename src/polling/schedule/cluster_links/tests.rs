@@ -2,14 +2,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::*;
-use crate::commands::{CommandId, CommandReply, Replies};
 use crate::config::Poll;
-use crate::model::address::{Address, Target};
-use crate::model::node_snapshot::{BusLinks, Settings};
-use crate::model::reply::Reply;
-use crate::model::time::MonotonicTime;
-use crate::parse::{self, ParseCache};
 use crate::schedule::Schedule;
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::node_snapshot::{BusLinks, Settings};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::{self, ParseCache};
 
 const FULL: f64 = 0.8;
 const BASELINE: u64 = 10_000;

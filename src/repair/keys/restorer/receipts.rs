@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::{SavedKey, quote_key};
-use crate::model::address::Target;
-use crate::model::slots::SlotSet;
-use crate::operations::routes::{Route, Routes};
-use crate::operations::server_state::Reliance;
 use crate::replicas::Replicas;
 use crate::session::Session;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::routes::{Route, Routes};
+use rce_diagnosis::operations::server_state::Reliance;
 
 /// How long the end of a restore waits for replicas. It has deleted nothing, so it does not depend on them.
 const REPLICA_WAIT: Duration = Duration::from_secs(5);

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::counters::Process;
-use crate::model::cluster_view::Member;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
-use crate::shard::{DELETING_COMMANDS, MIN_LOST_KEYS, is_most_lost};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::{DELETING_COMMANDS, MIN_LOST_KEYS, is_most_lost};
 
 /// The keys of a node at its last reply.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

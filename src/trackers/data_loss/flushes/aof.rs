@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::replying_node::Node;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The AOF of one node.
 #[derive(Clone, Debug, Serialize, Deserialize)]

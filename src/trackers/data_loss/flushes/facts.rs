@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::event_log::flush_command::FlushCommand;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::event_log::flush_command::FlushCommand;
+use rce_cluster::model::time::MonotonicTime;
 
 /// A flush of one primary.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_view::Member;
-use crate::model::event_log::flush_command::FlushCommand;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
-use crate::shard::{is_loss, is_most_lost};
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::event_log::flush_command::FlushCommand;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::{is_loss, is_most_lost};
 
 /// A fall by less than one in so many keys is everyday expiry and deletion.
 const SMALLEST_FALL: u64 = 10;

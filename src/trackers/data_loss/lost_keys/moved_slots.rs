@@ -13,14 +13,14 @@ use super::facts::MovedLoss;
 use super::restored_slots::OpenLoss;
 use super::{KeyCounts, count_keys};
 use crate::data_loss::orphaned_keys::OrphanedKeys;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::{NodeChange, TopologyChange};
-use crate::model::migration::OpenMigration;
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::slots::{SLOT_COUNT, SlotSet};
-use crate::model::time::MonotonicTime;
-use crate::shard::{MIN_LOST_KEYS, is_loss, is_most_lost};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::{NodeChange, TopologyChange};
+use rce_cluster::model::migration::OpenMigration;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::{MIN_LOST_KEYS, is_loss, is_most_lost};
 
 /// Polls after which moved slots are counted, if no more have followed.
 const SETTLED_POLLS: u32 = 2;

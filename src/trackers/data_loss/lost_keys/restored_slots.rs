@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::facts::MovedLoss;
 use super::{MAX_LOSS_AGE, count_keys, is_resharded, subtract};
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
-use crate::shard::is_most_lost;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::is_most_lost;
 
 /// Seconds after which the totals decide, if the keys have not been counted.
 const MAX_COUNT_TIME: f64 = 300.0;

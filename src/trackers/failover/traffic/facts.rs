@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::time::MonotonicTime;
-use crate::parse::client_list::RedirectedClients;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::client_list::RedirectedClients;
 
 /// MOVED replies per second from which clients count as still using a node.
 pub const MIN_REDIRECTS: f64 = 1.0;

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Span, count_growth};
-use crate::model::cluster_view::Member;
-use crate::model::impact::COMMANDS_OF_REPLICA;
-use crate::model::time::MonotonicTime;
 use crate::requests::NodeRequests;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::impact::COMMANDS_OF_REPLICA;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The counters of a node.
 #[derive(Clone, Copy, Debug)]

@@ -1,9 +1,9 @@
 //! Finds what took the memory of the keys in a mass eviction. Buffers are often gone some seconds later, so the polls during the
 //! eviction decide.
 
-use crate::model::event_log::mass_eviction::EvictionCause;
-use crate::model::replying_node::Node;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::event_log::mass_eviction::EvictionCause;
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 /// Share of its size that the data must keep for larger values to be the cause.
 const KEPT_DATA: f64 = 0.9;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::eviction_cause::{Memory, find_cause};
-use crate::model::event_log::mass_eviction::{EvictionCause, MassEviction};
-use crate::model::replying_node::Node;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::event_log::mass_eviction::{EvictionCause, MassEviction};
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Keys below which their number means nothing.
 const MIN_KEYS: f32 = 100.0;

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 use super::counts::Counts;
 use super::mass_eviction::EvictionWatch;
 use super::search::{MIN_SECONDS, USUAL_SECONDS, find_decrease, measure_dispersion, sum_past};
-use crate::model::event_log::mass_eviction::{EvictionCause, MassEviction};
-use crate::model::replying_node::Node;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::event_log::mass_eviction::{EvictionCause, MassEviction};
+use rce_cluster::model::replying_node::Node;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Shortest length of a step, in seconds.
 const STEP_SECONDS: f32 = 15.0;

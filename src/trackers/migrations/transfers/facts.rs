@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::event_log::{Event, LoggedEvent, REPORTING_SECONDS, TopologyChange};
-use crate::model::formats::{format_seconds, join_first};
-use crate::model::plural::format_count;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::event_log::{Event, LoggedEvent, REPORTING_SECONDS, TopologyChange};
+use rce_cluster::model::formats::{format_seconds, join_first};
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Slots that move from one node to another now.
 #[derive(Clone, Debug, PartialEq)]

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::Member;
-use crate::parse::blocked_clients::ListFailure;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::parse::blocked_clients::ListFailure;
 
 /// What is known about pauses in one poll, by owner of slots. Those of handovers, shutdowns and atomic migrations are left out.
 #[derive(Clone, Debug, Default)]

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::event_log::restart::Restart;
-use crate::model::gap_reason::GapReason;
-use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::gap_reason::GapReason;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
 
 /// How long a gap is kept.
 pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);

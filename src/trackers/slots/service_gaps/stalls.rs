@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::facts::StalledOwner;
 use crate::load::NodeLoad;
-use crate::model::check_limits::Limits;
-use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
-use crate::model::time::MonotonicTime;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds from which a stall is a gap, unless `node_response_seconds` is higher. Common client libraries time out from then on.
 const MIN_GAP: f64 = 2.0;

@@ -3,10 +3,10 @@
 
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
-use crate::model::event_log::flush_command::FlushCommand;
-use crate::model::persistence::Persistence;
-use crate::shard::is_most_lost;
-use crate::trackers::data_loss::Flush;
+use rce_cluster::model::event_log::flush_command::FlushCommand;
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::is_most_lost;
+use rce_trackers::data_loss::Flush;
 
 /// Servers count their times in whole seconds.
 const ROUNDING: f64 = 2.0;

@@ -6,10 +6,10 @@ use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys, measure_own_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{
+use rce_cluster::shard::{
     LossProof, SinceCopy, find_loss_proof, find_root, find_winner, has_no_key_moved, is_most_lost,
 };
-use crate::trackers::data_loss::MIGRATING_COMMANDS;
+use rce_trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
 pub(super) fn has_seen_evidence(context: &Context<'_>, node: &Member) -> bool {

@@ -7,9 +7,9 @@ use crate::checks::failover::{group_candidates, has_missed_writes};
 use crate::checks::framework::remembered::{key_copies, last_keys, replicated_writes};
 use crate::checks::node_states::was_seen_until_failure;
 use crate::checks::prelude::*;
-use crate::model::persistence::Persistence;
-use crate::shard::{Votes, describe_outdated_epoch, find_root, find_winner, replicas_of};
-use crate::trackers::node_states::{KeyCopies, KeyCopy};
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{Votes, describe_outdated_epoch, find_root, find_winner, replicas_of};
+use rce_trackers::node_states::{KeyCopies, KeyCopy};
 
 /// Seconds by which the times of two copies can be wrong, because servers report whole seconds.
 const ROUNDING: f64 = 2.0;

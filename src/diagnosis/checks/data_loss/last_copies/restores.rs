@@ -7,9 +7,9 @@ use super::newest::{self, Newest, compare_with_primary, find_persistence, has_ol
 use crate::checks::framework::remembered::{absence, measure_own_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::model::formats::format_keys;
-use crate::model::persistence::Persistence;
-use crate::shard::{is_claimant, is_serving};
+use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{is_claimant, is_serving};
 
 /// The role that decides on the restore of a saved node; `None` leaves that to the person.
 pub(super) fn choose_role(context: &Context<'_>, node: &Member) -> Option<&'static str> {

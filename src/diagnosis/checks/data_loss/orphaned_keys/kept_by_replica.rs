@@ -3,7 +3,7 @@
 
 use crate::checks::framework::remembered::list_kept_keys;
 use crate::checks::prelude::*;
-use crate::trackers::data_loss::KeptKeys;
+use rce_trackers::data_loss::KeptKeys;
 
 /// Adds a finding for each node with such keys, unless it has one. Returns why it is unknown whether another node has some.
 pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -> Option<String> {

@@ -6,8 +6,8 @@
 //! full sync or a migration without progress.
 
 use crate::checks::prelude::*;
-use crate::model::child_process::{ChildProcess, list_replicas};
-use crate::model::formats::format_percent;
+use rce_cluster::model::child_process::{ChildProcess, list_replicas};
+use rce_cluster::model::formats::format_percent;
 
 /// How many times longer than usual it must have run.
 const FACTOR: f64 = 4.0;

@@ -4,8 +4,8 @@ use crate::checks::framework::setting_change::{SettingChange, change_on_all, wit
 use crate::checks::memory::large_buffers::{MemoryLimit, find_large_buffers, with_steps_for_buffer};
 use crate::checks::memory::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
-use crate::model::event_log::mass_eviction::EvictionCause;
-use crate::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::event_log::mass_eviction::EvictionCause;
+use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 const CLIENT_LIMIT: &str = "maxmemory-clients";
 /// The percentage of `maxmemory` that the buffers of all clients may take once they are limited.

@@ -3,8 +3,8 @@
 use super::cause::Cause;
 use crate::checks::framework::setting_change::change_on_all;
 use crate::checks::prelude::*;
-use crate::model::formats::{format_busy, format_byte_rate};
-use crate::trackers::memory::{Defragmentation, DefragmentationWork};
+use rce_cluster::model::formats::{format_busy, format_byte_rate};
+use rce_trackers::memory::{Defragmentation, DefragmentationWork};
 
 /// Share of the time with a child process from which active defragmentation counts as paused.
 const PAUSED_SHARE: f64 = 0.75;

@@ -4,7 +4,7 @@ use super::cause::Cause;
 use super::gaps::explain_gaps;
 use crate::checks::framework::setting_change::SettingChange;
 use crate::checks::prelude::*;
-use crate::model::replying_node::modules::BUILT_IN_MODULES;
+use rce_cluster::model::replying_node::modules::BUILT_IN_MODULES;
 
 const BACKGROUND_THREAD: &str = "jemalloc-bg-thread";
 

@@ -14,11 +14,11 @@
 use super::{SourceAndTarget, StalledSlots, find_owner, find_present_primary};
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::model::errors::find_denied_user;
-use crate::model::migration::{
+use rce_cluster::model::errors::find_denied_user;
+use rce_cluster::model::migration::{
     MigrationLogEntry, MigrationMechanism, MigrationSide, MigrationStatus, OpenMigration,
 };
-use crate::model::time::WallTime;
+use rce_cluster::model::time::WallTime;
 
 /// State of a migration while its source, a Redis server, writes an RDB file: only then it can begin to send.
 const WAITS_FOR_SAVE: &str = "wait-bgsave-start";

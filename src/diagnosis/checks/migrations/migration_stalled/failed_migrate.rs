@@ -3,8 +3,8 @@
 use super::SourceAndTarget;
 use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
-use crate::model::node_snapshot::command_counts::CallField;
-use crate::trackers::migrations::MigrateError;
+use rce_cluster::model::node_snapshot::command_counts::CallField;
+use rce_trackers::migrations::MigrateError;
 
 /// Changes the situation of a finding that has the roles for finishing the migration. These steps are enough if the key is on both
 /// nodes, or if the target does not import the slot.

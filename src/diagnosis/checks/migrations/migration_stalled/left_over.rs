@@ -4,7 +4,7 @@
 
 use super::{describe_owner, find_confirmed, find_owner};
 use crate::checks::prelude::*;
-use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
+use rce_cluster::model::cluster_nodes::{OpenSlot, SlotDirection};
 
 pub(super) fn build_findings(context: &Context<'_>) -> Vec<Finding> {
     let mut by_peer: BTreeMap<(NodeId, SlotDirection, NodeId), SlotSet> = BTreeMap::new();

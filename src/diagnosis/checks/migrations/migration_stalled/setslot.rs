@@ -5,9 +5,9 @@ use crate::checks::migrations::long_migrations::{
     find_failing_requests, find_long_migrations, is_age_unknown, is_progress_unknown, measure_migration,
 };
 use crate::checks::prelude::*;
-use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
-use crate::model::formats::format_rate;
-use crate::model::migration::MigrationMechanism;
+use rce_cluster::model::cluster_nodes::{OpenSlot, SlotDirection};
+use rce_cluster::model::formats::format_rate;
+use rce_cluster::model::migration::MigrationMechanism;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (SourceAndTarget, &'static str, u16);

@@ -8,7 +8,7 @@ use super::StalledSlots;
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::migrations::long_migrations::measure_migration;
 use crate::checks::prelude::*;
-use crate::model::migration::{MigrationMechanism, OpenMigration};
+use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 
 /// Migrations without data for too long; and why it is unknown for others, if there are any.
 pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<String>) {

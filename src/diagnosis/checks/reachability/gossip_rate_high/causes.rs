@@ -5,8 +5,8 @@
 
 use super::regular_pings::describe_regular_pings;
 use crate::checks::prelude::*;
-use crate::trackers::bus_counters::BusCounter;
-use crate::trackers::counter_rates::Counter;
+use rce_trackers::bus_counters::BusCounter;
+use rce_trackers::counter_rates::Counter;
 
 /// The reason in the first sentence of a finding, and the situation with its steps.
 pub(super) struct Cause {

@@ -10,10 +10,10 @@
 use crate::checks::Note;
 use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
-use crate::model::formats::{format_byte_rate, format_number};
-use crate::model::server_version::Feature;
-use crate::trackers::bus_counters::BusCounter;
-use crate::trackers::counter_rates::Counter;
+use rce_cluster::model::formats::{format_byte_rate, format_number};
+use rce_cluster::model::server_version::Feature;
+use rce_trackers::bus_counters::BusCounter;
+use rce_trackers::counter_rates::Counter;
 
 /// Bytes on the network for a message of 100 bytes to one peer. Most of them are a header with the slots of the sender.
 const MESSAGE_BYTES: f64 = 2400.0;

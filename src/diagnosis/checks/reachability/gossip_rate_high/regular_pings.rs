@@ -2,9 +2,9 @@
 
 use crate::checks::Note;
 use crate::checks::prelude::*;
-use crate::model::cluster_view::DEFAULT_NODE_TIMEOUT;
-use crate::model::formats::format_number;
-use crate::trackers::counter_rates::Counter;
+use rce_cluster::model::cluster_view::DEFAULT_NODE_TIMEOUT;
+use rce_cluster::model::formats::format_number;
+use rce_trackers::counter_rates::Counter;
 
 /// Messages per second of one node from which a low node timeout gets a note. Six nodes reach it with a timeout of one second.
 const MIN_RATE_FOR_TIMEOUT: f64 = 15.0;

@@ -12,7 +12,7 @@ use crate::checks::impact::{
 };
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
-use crate::model::impact::Effect;
+use rce_cluster::model::impact::Effect;
 
 /// Why a primary reports `cluster_state:fail`, as far as its replies show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,9 +3,9 @@
 use crate::checks::impact::find_rate_before_fault;
 use crate::checks::prelude::*;
 use crate::checks::results::node_service::ServingNode;
-use crate::model::client_failures::{ClientFailures, Limited};
-use crate::model::error_codes::{MOVED, TRYAGAIN};
-use crate::trackers::requests::{
+use rce_cluster::model::client_failures::{ClientFailures, Limited};
+use rce_cluster::model::error_codes::{MOVED, TRYAGAIN};
+use rce_trackers::requests::{
     FailingRedirects, NodeRequests, RateBeforeFault, RequestRates, compute_deviation, divide,
 };
 

@@ -3,8 +3,8 @@
 use crate::checks::framework::remembered::{last_keys, last_zone, observed_seconds};
 use crate::checks::node_states::seconds_since_pong_to;
 use crate::checks::prelude::*;
-use crate::model::errors::ErrorCause;
-use crate::shard::{find_winner, is_claimant};
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::shard::{find_winner, is_claimant};
 
 /// Seconds between two failures that always count as the same moment.
 const MIN_GAP: f64 = 5.0;

@@ -3,8 +3,8 @@
 use crate::checks::data_loss::{is_started_later, with_unsaved_nodes};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_FAILED, SLOTS_UNCOVERED};
-use crate::model::finding::Placeholder;
-use crate::shard::{Presence, Votes, find_winner, is_claimant};
+use rce_cluster::model::finding::Placeholder;
+use rce_cluster::shard::{Presence, Votes, find_winner, is_claimant};
 
 /// The roles that the template names, or that its procedures read.
 const ROLES: [&str; 19] = [

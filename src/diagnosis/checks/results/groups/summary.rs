@@ -3,10 +3,10 @@
 use super::nodes::{measure_spread, name_places};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_UNREACHABLE, SLOTS_UNCOVERED};
-use crate::model::finding::NodeGroup;
-use crate::model::formats::{capitalize, format_percent};
-use crate::model::impact::Impact;
-use crate::shard::{Votes, find_winner};
+use rce_cluster::model::finding::NodeGroup;
+use rce_cluster::model::formats::{capitalize, format_percent};
+use rce_cluster::model::impact::Impact;
+use rce_cluster::shard::{Votes, find_winner};
 
 /// The most nodes that a summary names.
 const MAX_NAMED: usize = 3;

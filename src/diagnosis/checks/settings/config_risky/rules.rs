@@ -4,10 +4,10 @@ use crate::checks::framework::remembered::bytes_written;
 use crate::checks::framework::setting_change::{SettingChange, change_on_all};
 use crate::checks::prelude::*;
 use crate::checks::replication::{enlarge_buffers_for_sync, estimate_full_sync};
-use crate::model::check_limits::risky_settings::{
+use rce_cluster::model::check_limits::risky_settings::{
     BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
 };
-use crate::shard::replicas_of;
+use rce_cluster::shard::replicas_of;
 
 /// The rule for one setting.
 pub(super) struct Rule {

@@ -6,9 +6,9 @@
 use super::{list_members, summarize};
 use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
-use crate::model::control_characters::replace_control_characters;
-use crate::model::replying_node::modules::BUILT_IN_MODULES;
-use crate::model::server_version::ServerVersion;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::replying_node::modules::BUILT_IN_MODULES;
+use rce_cluster::model::server_version::ServerVersion;
 
 const NOT_LOADED: &str = "not loaded";
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{list_members, summarize};
 use crate::checks::prelude::*;
-use crate::model::control_characters::replace_control_characters;
+use rce_cluster::model::control_characters::replace_control_characters;
 
 /// Number of users in the evidence and in the steps.
 const MAX_USERS: usize = 10;

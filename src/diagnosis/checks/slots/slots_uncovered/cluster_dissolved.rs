@@ -3,7 +3,7 @@
 
 use super::start_finding;
 use crate::checks::prelude::*;
-use crate::model::address::Target;
+use rce_cluster::model::address::Target;
 
 /// The finding for the slots of a cluster that has dissolved.
 pub(super) fn build_finding(context: &Context<'_>) -> Finding {

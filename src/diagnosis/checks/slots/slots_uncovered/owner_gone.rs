@@ -13,10 +13,10 @@ use super::start_finding;
 use crate::checks::data_loss::{persistence_at_failure, was_empty_at_failure};
 use crate::checks::framework::remembered::{last_key_loss, last_keys};
 use crate::checks::prelude::*;
-use crate::model::cluster_view::NonMember;
-use crate::model::persistence::Persistence;
-use crate::shard::{Presence, failover_candidates, rank_replicas, replicas_of};
-use crate::trackers::data_loss::KeyLoss;
+use rce_cluster::model::cluster_view::NonMember;
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{Presence, failover_candidates, rank_replicas, replicas_of};
+use rce_trackers::data_loss::KeyLoss;
 
 /// The situation in which the owner of uncovered slots is gone, and had no keys.
 const OWNER_IS_GONE_AND_HAD_NO_KEYS: &str = "owner_is_gone_and_had_no_keys";

@@ -8,8 +8,8 @@ use crate::checks::data_loss::{
 };
 use crate::checks::failover::Candidates;
 use crate::checks::prelude::*;
-use crate::model::persistence::Persistence;
-use crate::shard::{Presence, describe_outdated_epoch, failover_candidates};
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{Presence, describe_outdated_epoch, failover_candidates};
 
 /// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
 pub(super) fn add_remedy(

@@ -5,7 +5,7 @@ use crate::checks::data_loss::slots_to_give_back;
 use crate::checks::failover::{Candidates, group_candidates};
 use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::prelude::*;
-use crate::shard::{Presence, failover_candidates, rank_replicas};
+use rce_cluster::shard::{Presence, failover_candidates, rank_replicas};
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {

@@ -2,12 +2,12 @@
 //! cautions, because the slots are not served meanwhile.
 
 use super::{Promotion, Request, Threat};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::{format_keys, format_seconds};
 use crate::operations::decision::OVERRIDE;
 use crate::operations::holds::describe_endangered_replica;
 use crate::operations::topology::plan::{Plan, Stop};
-use crate::shard::{
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::formats::{format_keys, format_seconds};
+use rce_cluster::shard::{
     HandoverObstacle, Presence, compare_copies, describe_missing_votes, describe_outdated_epoch,
     find_handover_obstacle, find_key_shortage, is_better_copy, list_replicas, list_weaknesses, measure_lag,
 };

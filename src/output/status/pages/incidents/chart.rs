@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 
-use crate::incidents::Incident;
-use crate::model::formats::{format_exact_duration, format_percent};
-use crate::model::time::WallClock;
+use rce_analysis::incidents::Incident;
+use rce_cluster::model::formats::{format_exact_duration, format_percent};
+use rce_cluster::model::time::WallClock;
 
 /// The tops of the scale from which the lowest that fits is chosen.
 const SCALES: [f32; 5] = [0.01, 0.1, 0.25, 0.5, 1.0];

@@ -2,10 +2,10 @@
 
 use itertools::Itertools;
 
-use crate::incidents::{Basis, Incident, Timeline};
-use crate::model::formats::{format_exact_duration, format_percent, format_with_commas};
-use crate::model::plural::{choose_form, format_count_with};
-use crate::model::time::WallClock;
+use rce_analysis::incidents::{Basis, Incident, Timeline};
+use rce_cluster::model::formats::{format_exact_duration, format_percent, format_with_commas};
+use rce_cluster::model::plural::{choose_form, format_count_with};
+use rce_cluster::model::time::WallClock;
 
 const UNKNOWN: &str = "Unknown.";
 

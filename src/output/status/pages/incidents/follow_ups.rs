@@ -2,10 +2,10 @@
 
 use maud::{Markup, html};
 
-use crate::incidents::{FollowUp, Incident};
-use crate::model::time::{Now, WallClock};
 use crate::status::ClusterStatus;
 use crate::status::pages::html::{render_command, render_tick, render_time_ago};
+use rce_analysis::incidents::{FollowUp, Incident};
+use rce_cluster::model::time::{Now, WallClock};
 
 pub(super) const HEADING: &str = "Work that may remain";
 

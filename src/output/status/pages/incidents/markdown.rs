@@ -4,13 +4,13 @@ use std::fmt::{self, Write};
 
 use super::figures::{describe_omitted, list_figures, list_timelines};
 use super::follow_ups::{HEADING, RESTORE_WARNING, describe_list, describe_origin};
-use crate::incidents::Incident;
-use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::{CHANGED_AT_SAME_TIME, Change};
-use crate::model::markdown_escape::escape_markdown;
-use crate::model::time::WallClock;
 use crate::status::ClusterStatus;
 use crate::status::facts::text::write_to_string;
+use rce_analysis::incidents::Incident;
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::finding::{CHANGED_AT_SAME_TIME, Change};
+use rce_cluster::model::markdown_escape::escape_markdown;
+use rce_cluster::model::time::WallClock;
 
 /// Renders the record of an incident.
 pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident) -> String {

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use maud::{Markup, html};
 
 use crate::status::facts::text::write_to_string;
-use crate::trackers::load::{Figure, Point};
+use rce_trackers::load::{Figure, Point};
 
 /// Number of units between 0 and the top of the scale.
 const HEIGHT: f64 = 32.0;

@@ -8,16 +8,16 @@ use itertools::Itertools;
 use maud::{Markup, html};
 
 use super::chart::draw_vertical_line;
-use crate::model::cluster_view::ClusterView;
-use crate::model::event_log::{Event, LoggedEvent, NodeChange, TopologyChange};
-use crate::model::finding::Severity;
-use crate::model::plural::format_count;
-use crate::model::time::{MonotonicTime, Now};
-use crate::poll_result::PollResult;
 use crate::status::facts::shards::Shard;
 use crate::status::pages::events::{group_events, render_events, render_reshard};
 use crate::status::pages::html::render_time_ago;
-use crate::trackers::load::STEP_SECONDS;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::event_log::{Event, LoggedEvent, NodeChange, TopologyChange};
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::{MonotonicTime, Now};
+use rce_trackers::load::STEP_SECONDS;
 
 /// Maximum number of marks.
 const MAX_MARKS: usize = 40;
