@@ -47,9 +47,11 @@ const CLUSTER_COUNTERS: [ClusterCounter; 6] = [
         "Polls that panicked because of a bug in the exporter; the poll loop was restarted",
         |counters| counters.panics.get(),
     ),
-    ("connects", "Connections opened to nodes of the cluster, without those of probes", |counters| {
-        counters.connects.get()
-    }),
+    (
+        "connects",
+        "Connections opened to nodes of the cluster, without those of probes and of PINGs for a late reply",
+        |counters| counters.connects.get(),
+    ),
     ("state_saves", "Saves of the cluster's state file that succeeded; 0 without storage", |counters| {
         counters.saves.get()
     }),

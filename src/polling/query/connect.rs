@@ -172,7 +172,6 @@ impl Connector {
         deadline: Deadline,
     ) -> Result<Connection, ClassifiedError> {
         let (stream, certificate_expiry) = self.open_stream(target, addresses, deadline).await?;
-        self.counters.connects.inc();
         Ok(Connection::new(stream, Request::greeting(login), certificate_expiry))
     }
 

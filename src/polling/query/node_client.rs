@@ -44,6 +44,8 @@ pub struct NodeClient {
     /// The addresses to which the target's host name last resolved.
     addresses: Vec<SocketAddr>,
     commands: u64,
+    /// Whether it only examines late replies. Its connections and commands then count as those of a probe.
+    is_probe: bool,
     refused_users: RefusedUsers,
 }
 
@@ -58,6 +60,7 @@ impl NodeClient {
             backoff: None,
             addresses: Vec::new(),
             commands: 0,
+            is_probe: false,
             refused_users: RefusedUsers::default(),
         }
     }
@@ -176,6 +179,7 @@ impl NodeClient {
 
     /// Sends only the PING that ends each request; `None` if there is no reply within `timeout`.
     pub(crate) async fn ping(&mut self, timeout: Duration) -> Option<RoundTrip> {
+        self.is_probe = true;
         let timing = self.send_within(Commands::Only(&[]), timeout).await.ok()?.timing;
         let commands = std::mem::take(&mut self.commands);
         self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
@@ -252,8 +256,7 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
-        let mut connection =
-            Box::new(self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?);
+        let mut connection = Box::new(self.connect(login, deadline).await?);
         self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
         if let (Commands::Due(..), Err(QueryFailure { reason, .. })) = (commands, &mut result)
@@ -282,10 +285,21 @@ impl NodeClient {
         result
     }
 
+    async fn connect(
+        &mut self,
+        login: Option<&Login>,
+        deadline: Deadline,
+    ) -> Result<Connection, ClassifiedError> {
+        let connection = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
+        if !self.is_probe {
+            self.connector.counters.connects.inc();
+        }
+        Ok(connection)
+    }
+
     /// Whether a server that has closed a new connection runs: it does so when replies exceed `client-output-buffer-limit`.
     async fn replies_to_single_ping(&mut self, login: Option<&Login>, deadline: Deadline) -> bool {
-        let Ok(connection) = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await
-        else {
+        let Ok(connection) = self.connect(login, deadline).await else {
             return false;
         };
         let has_replied =

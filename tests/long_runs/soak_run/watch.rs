@@ -3,6 +3,8 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use itertools::Itertools;
+
 use super::{Over, now};
 use crate::common::client::Client;
 use crate::common::process_usage::Usage;
@@ -133,13 +135,25 @@ pub(crate) fn samples(address: &str, pid: u32, every: Duration, over: &Over) -> 
 pub(crate) fn sample(client: &mut Client, pid: u32) -> Option<Sample> {
     let metrics = scrape(client, &USED).ok()?;
     let connections = metrics.value("rediscluster_exporter_http_connections", &[]);
+    let (usage, further) = (Usage::of(pid), count_further_connections(pid)?);
     Some(Sample {
         at: now(),
-        usage: Usage::of(pid),
+        usage: Usage { fds: usage.fds - further, ..usage },
         connections,
-        other_fds: metrics.value("process_open_fds", &[]) - connections,
+        other_fds: metrics.value("process_open_fds", &[]) - connections - further,
         other_tasks: metrics.value("rediscluster_exporter_tasks", &[]) - connections,
     })
+}
+
+/// The connections that stay open for five minutes after a late reply. More than three to one node would be a leak.
+fn count_further_connections(pid: u32) -> Option<f64> {
+    let files = std::fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten();
+    let own = Vec::from_iter(files.filter_map(|file| std::fs::read_link(file.path()).ok()));
+    let table = std::fs::read_to_string(format!("/proc/{pid}/net/tcp")).ok()?;
+    let sockets = table.lines().map(|line| Vec::from_iter(line.split_whitespace()));
+    let by_peer =
+        sockets.filter(|it| own.contains(&format!("socket:[{}]", it[9]).into())).counts_by(|it| it[2]);
+    Some(by_peer.values().map(|count| (count - 1).min(3) as f64).sum())
 }
 
 /// Start and end of each stall. This thread only sleeps: when it wakes up late, no other process was running either.

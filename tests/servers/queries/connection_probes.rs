@@ -5,6 +5,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use redis_cluster_exporter::config::{self, Credentials, PasswordProgram, Poll, Secret};
+use redis_cluster_exporter::exporter_metrics::ClusterCounters;
 use redis_cluster_exporter::history::History;
 use redis_cluster_exporter::model::errors::ErrorCause;
 use redis_cluster_exporter::model::new_connections::ConnectionProbe;
@@ -23,6 +24,7 @@ struct Watched {
     snapshots: Receiver<Arc<NodeSnapshot>>,
     _runtime: Runtime,
     served: Served,
+    counters: Arc<ClusterCounters>,
 }
 
 impl Watched {
@@ -38,16 +40,17 @@ impl Watched {
         let settings = Poll { interval, slow_interval, timeout: Duration::from_secs(20), ..Poll::default() };
         let (runtime, (sender, snapshots), target) =
             (Runtime::new().unwrap(), channel(), served.node("m1").target());
+        let context = PollerContext::default();
+        let counters = Arc::clone(&context.counters);
         runtime.spawn(async move {
-            let mut poller =
-                Poller::new(&Arc::new(cluster), settings, History::default(), PollerContext::default());
+            let mut poller = Poller::new(&Arc::new(cluster), settings, History::default(), context);
             let publish = move |result: redis_cluster_exporter::poll_result::PollResult| {
                 let mut own = result.view.members.iter().filter_map(|member| member.snapshot.clone());
                 drop(own.find(|snapshot| snapshot.target == target).map(|snapshot| sender.send(snapshot)));
             };
             poller.run(publish, std::future::pending()).await;
         });
-        let watched = Self { snapshots, _runtime: runtime, served };
+        let watched = Self { snapshots, _runtime: runtime, served, counters };
         watched.until(|snapshot| snapshot.query_result.is_ok());
         watched
     }
@@ -80,11 +83,10 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
     let watched = Watched::start(1, |_| {});
     watched.until(|snapshot| snapshot.exporter_connections >= 3);
     watched.until_probed();
-    assert_eq!(
-        (watched.count("CLIENT"), watched.count("HELLO")),
-        (1, 0),
-        "only the name of the first connection"
-    );
+    // A late reply on a busy machine opens further connections with a name, but those of probes have none.
+    watched.until(|snapshot| snapshot.exporter_connections >= watched.count("CLIENT") as u64 + 2);
+    assert_eq!((watched.count("CLIENT SETINFO"), watched.count("HELLO")), (0, 0));
+    assert_eq!(watched.counters.connects.get(), 1, "the polls keep their connection");
     assert!(watched.count("AUTH") >= 2);
     // Every command that the node has replied to is counted as the exporter's own.
     watched.until(|snapshot| {
@@ -95,7 +97,9 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
 
 #[test]
 fn probes_can_be_turned_off() {
-    let watched = Watched::start(0, |cluster| cluster.service.skips_probes = true);
+    let watched = Watched::start(0, |cluster| {
+        (cluster.service.skips_probes, cluster.service.skips_pings) = (true, true)
+    });
     for _ in 0..5 {
         watched.until(|snapshot| snapshot.connection_probe == ConnectionProbe::Off);
     }
