@@ -16,6 +16,8 @@ use rce_cluster::model::time::MonotonicTime;
 static CONNECTIONS: Semaphore = Semaphore::const_new(192);
 /// Number of them that idle connections leave free.
 const RESERVE: usize = 96;
+/// Number of idle connections to one node. A long wait needs so many.
+const MAX_IDLE: usize = 3;
 /// The longest stall whose end is measured.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Time for which a connection stays open after a short delay.
@@ -48,16 +50,18 @@ impl FurtherPings {
     /// Takes back the connections whose PINGs have ended, and closes those that are no longer needed.
     pub(super) fn collect_connections(&mut self, now: MonotonicTime) {
         while let Some(Ok(connection)) = self.tasks.try_join_next() {
+            let kept = self.idle.iter().filter(|it| it.client.target() == connection.client.target()).count();
             if !connection.client.is_connected() {
                 self.failed_at.insert(connection.client.target().clone(), connection.used_at);
-            } else if CONNECTIONS.available_permits() >= RESERVE {
+            } else if kept < MAX_IDLE && CONNECTIONS.available_permits() >= RESERVE {
                 self.idle.push(connection);
             }
         }
         self.failed_at.retain(|_, at| now.duration_since(*at) < PAUSE_AFTER_FAILURE);
         self.idle.retain(|it| {
             let is_watched = now.duration_since(it.node.lock().waited_at) < WATCH_TIME;
-            now.duration_since(it.used_at) < if is_watched { WATCH_TIME } else { IDLE_TIME }
+            it.client.idle.lock().is_open()
+                && now.duration_since(it.used_at) < if is_watched { WATCH_TIME } else { IDLE_TIME }
         });
     }
 

@@ -71,6 +71,11 @@ impl IdleConnection {
         }
     }
 
+    /// Whether it has a connection that the server has not closed.
+    pub(crate) fn is_open(&mut self) -> bool {
+        self.connection.as_mut().is_some_and(|connection| connection.is_reusable(0.0))
+    }
+
     /// Whether the node may have stalled since its last poll.
     pub(crate) fn has_waited(&self) -> bool {
         self.wait.as_ref().is_some_and(|wait| wait.measure_delay() >= LONG_DELAY)

@@ -151,9 +151,8 @@ fn count_further_connections(pid: u32) -> Option<f64> {
     let own = Vec::from_iter(files.filter_map(|file| std::fs::read_link(file.path()).ok()));
     let table = std::fs::read_to_string(format!("/proc/{pid}/net/tcp")).ok()?;
     let sockets = table.lines().map(|line| Vec::from_iter(line.split_whitespace()));
-    let by_peer =
-        sockets.filter(|it| own.contains(&format!("socket:[{}]", it[9]).into())).counts_by(|it| it[2]);
-    Some(by_peer.values().map(|count| (count - 1).min(3) as f64).sum())
+    let peers = sockets.filter(|it| own.contains(&format!("socket:[{}]", it[9]).into())).map(|it| it[2]);
+    Some(peers.sorted().dedup_with_count().map(|(count, _)| (count - 1).min(3) as f64).sum())
 }
 
 /// Start and end of each stall. This thread only sleeps: when it wakes up late, no other process was running either.
