@@ -136,7 +136,7 @@ fn describe(context: &Context<'_>, failover: &Failover) -> String {
         }
         Some(restarts) => {
             let (cause, process) = (restarts.describe(), restarts.describe_process());
-            format!("Failover {change}; {impact}. Since its last reply as a primary, {cause}.{process}")
+            format!("Failover {when}: {new_primary} took over, and {cause}; {impact}.{process}")
         }
         None => {
             let work = describe_last_work(context, failover).filter(|_| stall.is_none());

@@ -165,8 +165,7 @@ fn fail_over(second: u64, returned: fn(Cluster) -> Cluster) -> Cluster {
 #[test]
 fn failover_names_the_restart_of_the_old_primary() {
     let (runs, _) = poll_at_every_offset(85, |second| fail_over(second, |cluster| cluster));
-    let words =
-        format!("Since its last reply as a primary, {M1} restarted, probably killed for lack of memory.");
+    let words = format!("10.0.0.4:6379 took over, and {M1} restarted, probably killed for lack of memory");
     assert_diagnosis(&runs, "failover_happened", "restarts_for_lack_of_memory", &words);
     assert_eq!(evidence(runs[0].finding("failover_happened"), "memory_before_restart"), "380.0 MB");
     let moved = |cluster: Cluster| cluster.at("m1", &Address::new("10.0.0.99", 6379));

@@ -27,7 +27,8 @@ fn poll_at(polls: &[(u64, &Cluster)]) -> Vec<CheckedPoll> {
     let mut poll = |(seconds, cluster): &(u64, &Cluster)| {
         let checked = analyzer.poll(&(*cluster).clone().later(Duration::from_secs(*seconds)));
         let json = api::render_cluster(&to_status(&checked));
-        let has_impact = json.get("impact").unwrap().as_array().is_some_and(|all| !all.is_empty());
+        let has_impact =
+            json["clusters"][0].get("impact").unwrap().as_array().is_some_and(|all| !all.is_empty());
         assert!(!has_impact || compute_verdict(&checked.0) != Verdict::Ok, "after {seconds} s");
         checked
     };
