@@ -12,7 +12,7 @@ use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::formats::{format_bytes, join_first};
 use rce_cluster::model::info::Info;
 use rce_diagnosis::operations::decision::Refusal;
@@ -55,8 +55,7 @@ impl Session {
             if Instant::now() >= end || view.query_errors.iter().all(is_lasting) {
                 let errors = view.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
                 let causes = view.failed_seeds.iter().map(|seed| seed.cause);
-                let advice =
-                    causes.filter(|cause| cause.is_tls_setup_failure()).find_map(|cause| cause.advice());
+                let advice = causes.filter(|cause| cause.is_tls_setup_failure()).find_map(ErrorCause::advice);
                 let advice = advice.map(|text| format!("\nTo connect, {text}")).unwrap_or_default();
                 return Err(RepairError::Unreachable(join_first(errors, 3) + &advice));
             }

@@ -98,7 +98,7 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
 #[test]
 fn probes_can_be_turned_off() {
     let watched = Watched::start(0, |cluster| {
-        (cluster.service.skips_probes, cluster.service.skips_pings) = (true, true)
+        (cluster.service.skips_probes, cluster.service.skips_pings) = (true, true);
     });
     for _ in 0..5 {
         watched.until(|snapshot| snapshot.connection_probe == ConnectionProbe::Off);

@@ -7,7 +7,7 @@ use super::facts::StalledOwner;
 use crate::load::NodeLoad;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds from which a stall is a gap, unless `node_response_seconds` is higher. Common client libraries time out from then on.
@@ -49,7 +49,7 @@ impl OwnerStalls {
                 continue;
             }
             let stalls = Vec::from_iter(load.new_stalls.iter().filter(|stall| stall.before > watching_since));
-            if stalls.is_empty() || !last.member(owner.id).is_some_and(|before| before.owns_slots()) {
+            if stalls.is_empty() || !last.member(owner.id).is_some_and(Member::owns_slots) {
                 continue;
             }
             // A short stall does not show that the node was blocked during a long silence.
