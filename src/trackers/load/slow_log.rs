@@ -50,6 +50,8 @@ impl Permission {
 pub(super) struct SlowLogTracker {
     position: Position,
     total: u64,
+    /// Whether it is due until a result arrives. A poll reads only some logs of a large cluster.
+    is_awaited: bool,
     /// Its length when it was last due, and that time.
     last: Option<(u64, MonotonicTime)>,
 }
@@ -64,6 +66,7 @@ impl SlowLogTracker {
 
     /// Adds the newest entries, newest first.
     pub(super) fn add_entries(&mut self, entries: &[SlowCommand]) {
+        self.is_awaited = false;
         let Some(next) = entries.first().map(|newest| newest.id.saturating_add(1)) else { return };
         let new = match std::mem::replace(&mut self.position, Position::NextId(next)) {
             Position::NeverSeen => 0,
@@ -100,11 +103,13 @@ impl SlowLogTracker {
             known != length
                 || (length > 0 && now.seconds_since(at) >= choose_interval(snapshot, length, clock, load))
         });
+        load.needs_slow_log |= self.is_awaited;
         if !is_due || matches!(own, Permission::Refused | Permission::Requested) {
             return;
         }
         self.last = Some((length, now));
-        load.needs_slow_log |= length > 0 || load.slow_log.is_some();
+        self.is_awaited = length > 0 || load.slow_log.is_some();
+        load.needs_slow_log |= self.is_awaited;
         if load.needs_slow_log && own == Permission::NeverTried {
             *permission = Permission::Requested;
         }
