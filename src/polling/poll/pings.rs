@@ -86,14 +86,16 @@ impl Drop for Pinger {
 async fn run(nodes: watch::Receiver<Vec<PingedNode>>, long_poll: Arc<Notify>, connector: Arc<Connector>) {
     // Each mapped address may be a proxy of its own, which clients do not use.
     let is_path_shared = connector.cluster.address_map.is_empty();
-    let (mut last_tick, mut further) = (0, FurtherPings::new(connector));
+    let (mut last_tick, mut may_wait, mut further) = (0, false, FurtherPings::new(connector));
     loop {
         let time = now();
         further.collect_connections(time);
-        let next_look = examine_waits(&nodes.borrow(), &mut further, is_path_shared, time);
+        let next_look =
+            may_wait.then(|| examine_waits(&nodes.borrow(), &mut further, is_path_shared, time)).flatten();
         let (spacing, tick) = (choose_spacing(ALL_NODES.load(Relaxed)), time.0 / TICK);
         let are_all_due = tick / spacing > last_tick / spacing;
         if tick > std::mem::replace(&mut last_tick, tick) && send_pings(&nodes.borrow(), are_all_due, time) {
+            may_wait = true;
             sleep(FIRST_LOOK).await;
             continue;
         }
@@ -102,7 +104,7 @@ async fn run(nodes: watch::Receiver<Vec<PingedNode>>, long_poll: Arc<Notify>, co
         match next_look {
             // Only a real pause lets the runtime ask the kernel for replies.
             Some(pause) => sleep(pause.min(next_tick).max(FIRST_LOOK)).await,
-            None => _ = timeout(next_tick.max(FIRST_LOOK), long_poll.notified()).await,
+            None => may_wait = timeout(next_tick.max(FIRST_LOOK), long_poll.notified()).await.is_ok(),
         }
     }
 }

@@ -87,7 +87,7 @@ impl LoadTracker {
             };
             process.follow_restart(snapshot);
             let usual = Duration::from_secs_f64(process.load.usual_response.unwrap_or(0.0));
-            process.waits.add_query(view, snapshot, *clock, usual, limits);
+            process.waits.add_query(view, snapshot, *clock, usual, member.owns_slots(), limits);
             process.load.forget_old_stalls(view.polled_at, limits);
             for stall in process.add_counters(member, snapshot, limits) {
                 process.load.count_stall(&stall);

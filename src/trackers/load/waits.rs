@@ -38,6 +38,7 @@ impl Waits {
         snapshot: &NodeSnapshot,
         clock: Option<ClockOffset>,
         usual: Duration,
+        is_owner: bool,
         limits: &Limits,
     ) {
         let (at, max_response) = (snapshot.queried_at, limits.node_response_seconds);
@@ -54,8 +55,13 @@ impl Waits {
             (silence.last, silence.was_blind) = (at, silence.was_blind || view.are_all_silent());
             return;
         };
-        let (silence, waited) =
-            (self.silence.take(), snapshot.measure_wait_for_info(clock).unwrap_or(response));
+        let silence = self.silence.take();
+        // Most replicas get no PINGs. Their counters need no comparison while they reply in time.
+        let is_calm = silence.is_none() && self.new.is_empty() && response.as_secs_f64() <= max_response;
+        if is_calm && !is_owner && snapshot.pings.sent == 0 {
+            return;
+        }
+        let waited = snapshot.measure_wait_for_info(clock).unwrap_or(response);
         let mut seconds: f64 =
             self.new.iter().filter(|it| it.scope.has_common_end()).map(Wait::seconds).sum();
         let may_include_clients = seconds == 0.0 && silence.is_some_and(|it| it.was_blind);
