@@ -174,7 +174,7 @@ defaults:
     slow_reply_seconds: 50ms
     # node_slow: fires when this share of a node's last 40 replies is slow.
     slow_replies_ratio: 0.1
-    # node_slow: fires when at least five stalls have blocked a primary for this share of five minutes.
+    # node_slow: fires when at least five stalls have blocked a node for this share of five minutes.
     stalled_ratio: 0.01
     # node_saturated, shard_overloaded: a node is saturated when its main thread is busy for this share of the time.
     busy_ratio: 0.9
