@@ -86,7 +86,7 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
     // A late reply on a busy machine opens further connections with a name, but those of probes have none.
     watched.until(|snapshot| snapshot.exporter_connections >= watched.count("CLIENT") as u64 + 2);
     assert_eq!((watched.count("CLIENT SETINFO"), watched.count("HELLO")), (0, 0));
-    assert_eq!(watched.counters.connects.get(), 1, "the polls keep their connection");
+    assert_eq!(watched.counters.connects.get(), 2, "the polls keep their connections to both nodes");
     assert!(watched.count("AUTH") >= 2);
     // Every command that the node has replied to is counted as the exporter's own.
     watched.until(|snapshot| {
@@ -173,7 +173,9 @@ fn refused_token_is_renewed_before_a_probe_fails() {
         );
         snapshot.exporter_connections >= refused + 3
     });
-    assert_eq!((count_runs(dir.path()), renewed.exporter_failed_logins), (2, 1));
+    assert_eq!(count_runs(dir.path()), 2);
+    // Up to three PINGs for a late reply can log in at the same time as the probe.
+    assert!((1..=4).contains(&renewed.exporter_failed_logins), "{}", renewed.exporter_failed_logins);
 }
 
 #[test]

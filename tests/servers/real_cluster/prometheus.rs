@@ -91,11 +91,13 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
-    let [fragmentation, lag, coverage, not_covered, gossip, bandwidth, availability] =
+    let [fragmentation, lag, coverage, gossip, bandwidth, availability] =
         list_queries(include_str!("../../../docs/signals.md"))[..]
     else {
         panic!("each query of the page needs a test");
     };
+    let mut codes = include_str!("../../../docs/signals.md").split('`');
+    let not_covered = codes.find(|code| code.contains("(rediscluster_up) unless")).unwrap();
     let cluster = Cluster::of(3, 1).node_timeout_ms(3000).boot();
     // On a busy machine, the script below can outlast the node timeout. A failover would end both the lag and the fragmentation.
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
