@@ -262,7 +262,8 @@ groups:
         annotations: { summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="slots_flapping"} is 1. The same slots have had three gaps in the last ten
-      # minutes. A gap is a time in which no node serves the slots. Each restart of their primary is a gap, too.
+      # minutes. A gap is a time in which no node serves the slots. Each restart of their primary is a gap, and so is each stall of
+      # two seconds or more.
       # Default limits: none to configure.
       # Hold: 0s, unless checks.slots_flapping.hold is set.
       # Metrics: rediscluster_slots_unserved_seconds_total.
@@ -720,8 +721,6 @@ groups:
       # Condition: rediscluster_check_firing{check="slots_interrupted"} is 1. The same slots have had five short gaps in the last
       # hour. A gap is a time in which no node serves the slots. The check also fires if three manual failovers in ten minutes have
       # paused writes and timed out.
-      # The alert may report only that the primary "replied late to the exporter". In that case, the delay may have been in the
-      # network between the exporter and the primary, and clients may not have been affected.
       # Default limits: none to configure.
       # Hold: 0s, unless checks.slots_interrupted.hold is set.
       # Metrics: rediscluster_slots_unserved_seconds_total.
