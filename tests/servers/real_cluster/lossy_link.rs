@@ -22,7 +22,7 @@ const PROXY: &str = "127.0.0.2";
 const CLIENT: &str = "127.0.0.3";
 
 const SET_UP: &str = "ip link set lo up && /usr/sbin/nft 'table ip link { \
-    chain loss { type filter hook input priority 0; numgen random mod 2 > 2 drop; }; \
+    chain loss { type filter hook input priority 0; tcp dport 1 numgen random mod 2 == 0 drop; }; \
     chain proxy { type nat hook output priority -100; tcp dport 1 redirect; }; }'";
 
 /// Runs the present test again in a network namespace. Returns whether this process is the one inside.
@@ -90,7 +90,9 @@ fn lose_packets_from(source: &str) {
     if !available(&server()) || !enter_namespace() {
         return;
     }
-    let (cluster, runtime) = (Cluster::of(3, 0).node_timeout_ms(60_000).boot(), Runtime::new().unwrap());
+    // Protected mode accepts only 127.0.0.1.
+    let cluster = Cluster::of(3, 0).conf("protected-mode no").node_timeout_ms(60_000).boot();
+    let runtime = Runtime::new().unwrap();
     let waits = Arc::new(AtomicU32::new(0));
     let nodes = Vec::from_iter(cluster.nodes().iter().map(|node| node.parse::<SocketAddr>().unwrap()));
     for node in nodes.iter().copied() {
