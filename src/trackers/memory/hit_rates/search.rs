@@ -15,6 +15,9 @@ pub(super) const USUAL_SECONDS: f32 = 600.0;
 
 /// How much lower the hit rate must be than before.
 const MIN_DECREASE: f32 = 0.05;
+/// The database behind a cache feels the misses. So they must also grow by this share, unless the decrease is a large one.
+const MIN_MISS_GROWTH: f32 = 0.25;
+const LARGE_DECREASE: f32 = 0.1;
 /// Share of the time in which it must have been lower. One bad minute can spoil the average of many.
 const MIN_LOW_SHARE: f32 = 0.72;
 /// Smallest statistic of a significant difference: six standard deviations. Each shard is tested thousands of times a day.
@@ -36,6 +39,10 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
+    fn is_noticeable(&self) -> bool {
+        self.usual - self.hit_rate >= ((1.0 - self.usual) * MIN_MISS_GROWTH).min(LARGE_DECREASE)
+    }
+
     /// Whether there are reads, and their hit rate is nearer to the lower one than to the usual one.
     pub(super) fn is_low(&self, counts: Counts) -> bool {
         counts.hit_rate().is_some_and(|hit_rate| hit_rate < (self.usual + self.hit_rate) / 2.0)
@@ -56,6 +63,7 @@ pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bo
         };
         if may_count
             && let Some(found) = compare(earlier, steps, start, recent)
+            && (has_lost_keys || found.is_noticeable())
             && found.difference >= best.as_ref().map_or(MIN_DIFFERENCE, |best| best.difference)
             && has_stayed_low(&found, &steps[start..])
         {

@@ -152,6 +152,14 @@ fn small_decrease_and_few_reads_take_longer_and_do_not_flap() {
 }
 
 #[test]
+fn cache_with_many_misses_needs_a_larger_decrease() {
+    let mut cache = Cache::new(7);
+    cache.assert_quiet(900, &[(1000.0, 0.62)]);
+    cache.assert_quiet(900, &[(1000.0, 0.56)]);
+    cache.await_findings(1, 180, &[(1000.0, 0.44)]);
+}
+
+#[test]
 fn collapse_is_found_although_clients_slow_down() {
     Cache::warm().await_findings(1, 135, &[(30.0, 0.3)]);
 }
