@@ -98,13 +98,18 @@ impl ServiceRecord {
         let is_own = |gap: &Gap| gap.owner.as_ref() == Some(&stalled.owner);
         let mut uncovered = Duration::ZERO;
         if let Some(since) = stalled.silent_since {
-            let polled =
-                Arc::make_mut(&mut self.gaps).extract_if(.., |gap| is_own(gap) && gap.began_at >= since);
+            let is_explained = |gap: &Gap| gap.reason == GapReason::SlowOwner || !stalled.long.is_empty();
+            let gaps = Arc::make_mut(&mut self.gaps);
+            let polled = gaps.extract_if(.., |gap| is_own(gap) && gap.began_at >= since && is_explained(gap));
             uncovered = polled.map(|gap| gap.uncovered).max().unwrap_or_default();
         }
         for &(began_at, seconds) in &stalled.long {
-            let last = Arc::make_mut(&mut self.gaps).iter_mut().rfind(|gap| is_own(gap) && gap.is_confirmed);
-            match last.filter(|last| began_at.seconds_since(last.began_at) < last.seconds + MIN_SERVICE) {
+            let is_touched = |gap: &Gap| {
+                began_at.seconds_since(gap.began_at) < gap.seconds + MIN_SERVICE
+                    && gap.began_at.seconds_since(began_at) < seconds + MIN_SERVICE
+            };
+            let mut gaps = Arc::make_mut(&mut self.gaps).iter_mut();
+            match gaps.rfind(|gap| is_own(gap) && gap.is_confirmed && is_touched(gap)) {
                 Some(last) => last.seconds += seconds,
                 None => self.add_gap(Gap {
                     slots: stalled.slots.clone(),
@@ -117,6 +122,8 @@ impl ServiceRecord {
                     brief_seconds: 0.0,
                 }),
             }
+            // The slow log can show a stall late.
+            Arc::make_mut(&mut self.gaps).sort_by_key(|gap| gap.began_at.plus(gap.duration()));
         }
     }
 
@@ -125,5 +132,25 @@ impl ServiceRecord {
         let gaps = Arc::make_mut(&mut self.gaps);
         gaps.push(gap);
         gaps.drain(..gaps.len().saturating_sub(MAX_GAPS));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stall_joins_only_a_gap_that_it_touches() {
+        let mut record = ServiceRecord::default();
+        record.add_stalls(&StalledOwner {
+            owner: "m1".into(),
+            slots: SlotSet::default(),
+            seconds: 9.0,
+            silent_since: None,
+            polled_seconds: 0.0,
+            // The slow log adds an older stall later.
+            long: [100, 40, 103].map(|second| (MonotonicTime(second * 1_000_000), 3.0)).into(),
+        });
+        assert_eq!(Vec::from_iter(record.gaps.iter().map(|gap| gap.seconds)), [3.0, 6.0]);
     }
 }
