@@ -19,7 +19,7 @@ const DEFAULT_LENGTH: u64 = 128;
 enum Position {
     #[default]
     NeverSeen,
-    /// It was empty, which does not show the next number.
+    /// It was empty, perhaps after a reset. That does not show the next number.
     Empty,
     NextId(u64),
 }
@@ -88,7 +88,8 @@ impl SlowLogTracker {
             return;
         };
         if length == 0 && matches!(self.position, Position::NeverSeen) {
-            self.position = Position::Empty;
+            self.position =
+                if has_never_dropped_entries(snapshot) { Position::NextId(0) } else { Position::Empty };
         }
         let own = match load.slow_log {
             Some(Ok(_)) => Permission::Granted,
@@ -124,4 +125,13 @@ fn choose_interval(snapshot: &NodeSnapshot, length: u64, clock: WallClock, load:
     let is_old =
         newest.is_some_and(|it| snapshot.server_time(clock).seconds_since(it.ended_at) > QUIET_INTERVAL);
     if is_old { FULL_INTERVAL } else { ACTIVE_INTERVAL }
+}
+
+/// Whether the counts by command show that nobody has reset the log. Before Redis 7, they have no subcommands.
+fn has_never_dropped_entries(snapshot: &NodeSnapshot) -> bool {
+    let has_run = |name| snapshot.command_counts.as_ref().is_some_and(|counts| counts.find(name).is_some());
+    has_run("cluster|info")
+        && !has_run("slowlog|reset")
+        && !has_run("config|resetstat")
+        && snapshot.setting("slowlog-max-len") != Some("0")
 }
