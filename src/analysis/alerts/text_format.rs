@@ -105,9 +105,13 @@ impl Parts {
     }
 }
 
-/// The first sentence of a summary, and the rest with the space before it.
+/// The first sentence of a summary, and the rest with the space before it. The error of a server stands in brackets, and can have
+/// sentences of its own.
 pub(super) fn split_first_sentence(summary: &str) -> (&str, &str) {
-    summary.split_at(summary.find(SENTENCE_END).map_or(summary.len(), |end| end + 1))
+    let mut splits = summary.match_indices(SENTENCE_END).map(|(end, _)| summary.split_at(end + 1));
+    splits
+        .find(|(first, _)| first.matches('(').count() <= first.matches(')').count())
+        .unwrap_or((summary, ""))
 }
 
 fn format_step(number: usize, step: &Step) -> String {
@@ -277,6 +281,12 @@ mod tests {
         let long = "node:1 ".repeat(50) + "are full.";
         let message = Parts::new(&long, &[]).to_message();
         assert!(message.headline.ends_with("node:1 …") && message.finding == long, "{message:?}");
+    }
+
+    #[test]
+    fn headline_does_not_end_within_brackets() {
+        let message = Parts::new("It refuses (BUSY Wait. Or kill it). It is full.", &[]).to_message();
+        assert_eq!(message.headline, "It refuses (BUSY Wait. Or kill it).");
     }
 
     #[test]

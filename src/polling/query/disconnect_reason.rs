@@ -63,7 +63,8 @@ fn reason_by_first_bytes(bytes: &[u8], has_password: bool) -> Option<ClassifiedE
 /// closes when its errors exceed what it sends to unauthenticated clients (1 KiB).
 fn refusal(line: &[u8]) -> Option<ClassifiedError> {
     let line = String::from_utf8_lossy(line.get(1..)?);
-    let Reply::Error { code, text } = Reply::error(&line) else { return None };
+    // Only the first bytes are kept, so a further sentence may be cut off.
+    let Reply::Error { code, text } = Reply::error(line.split(". ").next()?) else { return None };
     let reason = ClassifiedError::from_error_reply(&code, &text);
     matches!(reason.error, QueryError::Rejected(_) | QueryError::Auth(_)).then_some(reason)
 }
@@ -113,6 +114,12 @@ mod tests {
             let reason = reason(bytes).await;
             assert_eq!(reason.kind(), kind, "{} gave {reason}", bytes.escape_ascii());
         }
+    }
+
+    #[tokio::test]
+    async fn refusal_has_only_its_first_sentence() {
+        let reason = reason(b"-DENIED It is protected. In thi").await;
+        assert_eq!(reason.to_string(), "connection rejected: DENIED It is protected");
     }
 
     #[tokio::test]
