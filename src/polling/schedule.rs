@@ -60,14 +60,13 @@ impl QueryOptions<'_> {
             _ if !self.tables && CommandId::GROWING_REPLIES.contains(&id) => return false,
             _ if row.need == Need::Required => return true,
             _ if self.unsupported.contains(&id) => return false,
-            _ if id == CommandId::AclUsers && !compares_users(cluster) => return false,
             Frequency::EveryPoll => true,
             Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
             Frequency::OptIn if is_enabled(id, cluster) => self.slow,
             Frequency::RoundRobin if self.links => true,
             Frequency::OptIn | Frequency::RoundRobin | Frequency::OnDemand => return false,
         };
-        match last {
+        let is_due = match last {
             None => true,
             Some(Reply::Error { code, text }) if QueryError::is_unsupported_reply(code, text) => false,
             Some(Reply::Error { code, text }) => match QueryError::from_error_reply(code, text) {
@@ -77,7 +76,8 @@ impl QueryOptions<'_> {
                 _ => is_scheduled && id != CommandId::AclUsers,
             },
             Some(_) => is_scheduled,
-        }
+        };
+        is_due && (id != CommandId::AclUsers || compares_users(cluster))
     }
 }
 
@@ -201,7 +201,7 @@ impl Schedule {
             let (last, snapshot) = (node.last_links_query, previous.get(target).copied());
             node.command_stats.update(snapshot);
             node.settings = may_hold || snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
-            let reason = last.due_reason(snapshot, self.last_slow_poll, self.full_link_ratio);
+            let reason = last.due_reason(snapshot, members, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }
         due.sort_unstable();

@@ -198,16 +198,18 @@ impl OpenWait {
         let find_waiting = |index: usize, time| {
             self.further.get(index).filter(|(id, _)| id.started_at.plus(self.path + time) <= self.wait.end)
         };
+        if find_waiting(1, MARGIN).is_none() {
+            return false;
+        }
         let last = find_waiting(2, DELAYS[2]).map(|(_, outcome)| outcome.to_round_trip());
         let requests = self.list_outcomes().take(if last.is_some() { 4 } else { 3 });
         let replies =
             requests.filter_map(Outcome::to_round_trip).sorted_by_key(|trip| trip.replied_at).collect_vec();
         let needed = if last.is_some() || self.measure_delay() < FIRST_REPETITIONS { 3 } else { 2 };
-        find_waiting(1, MARGIN).is_some()
-            && replies.windows(needed).any(|group| {
-                group[needed - 1].replied_at.duration_since(group[0].replied_at) <= TOGETHER
-                    && last.is_none_or(|last| last.is_some_and(|last| group.contains(&last)))
-            })
+        replies.windows(needed).any(|group| {
+            group[needed - 1].replied_at.duration_since(group[0].replied_at) <= TOGETHER
+                && last.is_none_or(|last| last.is_some_and(|last| group.contains(&last)))
+        })
     }
 }
 

@@ -5,7 +5,7 @@
 //! 1. Nodes whose links may have changed, or may be full, according to INFO `mem_cluster_links`: the memory of all links of
 //!    a node, which every poll reads. Up to eight of these.
 //! 2. Reachable nodes without a known reply, as after a restart.
-//! 3. Nodes that were not queried since the last slow poll, the longest ago first.
+//! 3. Nodes that were not queried since the last slow poll, the longest ago first. A node with idle links has its turn only rarely.
 
 use rce_cluster::model::errors::{CommandError, QueryError};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
@@ -24,6 +24,9 @@ const MAX_CHANGED_PER_POLL: usize = 8;
 
 /// A node's links may have changed if their memory differs by this many bytes from that at the last query.
 const MIN_MEMORY_CHANGE: u64 = 1 << 20;
+
+/// Polls for which the reply about idle links stays in use.
+const IDLE_POLLS: u64 = 120;
 
 /// The poll in which a node was last queried, and INFO `mem_cluster_links` at that time.
 #[derive(Clone, Copy, Debug, Default)]
@@ -45,6 +48,7 @@ impl LastQuery {
     pub(super) fn due_reason(
         self,
         snapshot: Option<&NodeSnapshot>,
+        nodes: usize,
         last_slow_poll: u64,
         full_ratio: f64,
     ) -> Option<DueReason> {
@@ -52,12 +56,22 @@ impl LastQuery {
         let Some(snapshot) = snapshot else { return if_not_recent };
         match &snapshot.bus_links {
             Ok(_) if self.may_have_changed(snapshot, full_ratio) => Some(DueReason::Changed),
+            Ok(_) if self.is_idle(snapshot, nodes) && last_slow_poll < self.poll + IDLE_POLLS => None,
             Ok(_) | Err(CommandError::Unsupported | CommandError::Malformed(_)) => if_not_recent,
             Err(CommandError::Failed(QueryError::Denied(_))) => if_not_recent,
             // Unreachable nodes are always due, since they may reply again at any time, but with the lowest priority.
             Err(_) if snapshot.query_result.is_err() => Some(DueReason::Periodic),
             Err(_) => Some(DueReason::Unknown),
         }
+    }
+
+    /// Whether the node had both links to each peer, with empty buffers, and their memory is still the same to the byte.
+    fn is_idle(self, snapshot: &NodeSnapshot, nodes: usize) -> bool {
+        let Ok(links) = &snapshot.bus_links else { return false };
+        nodes > SMALL_CLUSTER_UP_TO
+            && links.buffer_used == 0
+            && [links.inbound, links.outbound].iter().all(|count| *count as usize == nodes - 1)
+            && self.memory.is_some_and(|then| snapshot.bus_links_memory() == Some(then))
     }
 
     /// Whether the memory of the node's links has changed a lot since, or is so high that a link may be full.

@@ -138,6 +138,9 @@ fn group_of(member: &Member, scope: Scope) -> &str {
 
 /// Whether two nodes of one group report different texts for a setting. Usually none do, which saves the comparison by value.
 fn differs(context: &Context<'_>, name: &str, scope: Scope) -> bool {
+    if context.replying_nodes().filter_map(|node| node.snapshot.setting(name)).all_equal() {
+        return false;
+    }
     let mut values: BTreeMap<&str, &str> = BTreeMap::new();
     context.replying_nodes().any(|node| {
         let group = group_of(node.member, scope);

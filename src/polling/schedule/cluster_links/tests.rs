@@ -153,6 +153,19 @@ fn queries_node_again_when_memory_of_its_links_has_changed() {
 }
 
 #[test]
+fn queries_idle_links_only_after_a_change_or_a_long_time() {
+    let mut cluster = Cluster::with_nodes(30).with_known_links();
+    for snapshot in &mut cluster.nodes {
+        snapshot.bus_links = Ok(BusLinks { inbound: 29, outbound: 29, ..BusLinks::default() });
+    }
+    assert_eq!(cluster.poll_times(90).concat(), [0; 0]);
+    cluster.set_links_memory(7, BASELINE - 1);
+    assert_eq!(cluster.poll(false), [7]);
+    let polls = cluster.poll_times(60);
+    assert!(cluster.polls_by_node(&polls).iter().all(|queried_in| !queried_in.is_empty()));
+}
+
+#[test]
 fn queries_node_with_every_poll_while_a_link_may_be_full() {
     let mut cluster = Cluster::with_nodes(100).with_known_links();
     cluster.set_buffer_limit(100_000);
