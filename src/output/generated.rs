@@ -16,9 +16,7 @@ pub use alert_rules::{alert_name, health_rules};
 pub use alertmanager_config::alertmanager_example;
 pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager};
 pub use annotations::add_dashboard_links;
-pub use check_table::insert_configured_values;
-#[doc(hidden)]
-pub use check_table::list_default_cells;
+pub use check_table::{insert_configured_values, list_default_cells, write_check_tables};
 pub use dashboards::generate_dashboards;
 #[doc(hidden)]
 pub use notification_templates::notification_templates;

@@ -15,6 +15,10 @@ use rce_diagnosis::checks::{CHECKS, Check};
 /// The most clusters that a cell names for one value. The list at the end has all of them.
 const MAX_NAMED: usize = 5;
 
+/// Enclose a generated table in the reference. The line of the first mark has the codes of its checks.
+const TABLE_START: &str = "<!-- checks: ";
+const TABLE_END: &str = "<!-- end: checks -->";
+
 /// What the configuration of one cluster sets for the checks.
 struct ClusterValues<'a> {
     settings: &'a AnalysisSettings,
@@ -68,15 +72,30 @@ pub fn list_default_cells(check: &Check) -> [String; 5] {
     list_cells(check, &[ClusterValues::new(&AnalysisSettings::default())])
 }
 
-/// Puts the values of these clusters into the rows of the reference, and appends those that are not the defaults.
+/// Writes each marked table of the reference, with the values of these clusters.
+pub fn write_check_tables(reference: &str, clusters: &[AnalysisSettings]) -> String {
+    let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
+    let (mut text, mut lines) = (String::new(), reference.lines());
+    while let Some(line) = lines.next() {
+        text.extend([line, "\n"]);
+        let Some(codes) = line.strip_prefix(TABLE_START) else { continue };
+        text += "\n| Alert and runbook | Priority | Hold | Meaning | Thresholds |\n|---|---|---|---|---|\n";
+        for check in codes.split(' ').filter_map(|code| CHECKS.iter().find(|check| check.code == code)) {
+            text += &format!("| {} |\n", list_cells(check, &clusters).join(" | "));
+        }
+        text.extend(["\n", lines.find(|line| *line == TABLE_END).unwrap_or_default(), "\n"]);
+    }
+    text
+}
+
+/// Writes the reference with the values of these clusters, and appends those that are not the defaults.
 pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) -> String {
+    let text = write_check_tables(reference, clusters);
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
     let unconfigured = AnalysisSettings::default();
     let defaults = ClusterValues::new(&unconfigured);
-    let (mut text, mut changes) = (reference.to_owned(), String::new());
+    let mut changes = String::new();
     for check in CHECKS {
-        text =
-            text.replace(&list_default_cells(check).join(" | "), &list_cells(check, &clusters).join(" | "));
         for key in ["priority", "hold"].iter().chain(check.limits) {
             let mut by_value = group_by(&clusters, |cluster| cluster.format_value(check, key));
             by_value.remove(&defaults.format_value(check, key));

@@ -15,10 +15,13 @@ pub(crate) fn update(document: &str) -> String {
     let head = ["Question", "What the checks look for", "Checks with priority P1"];
     let mut text = replace_block(document, "# Alerts", &table(head, QUESTIONS.iter().map(question_row)));
     for question in &QUESTIONS {
-        let head = ["Alert and runbook", "Priority", "Hold", "Meaning", "Thresholds"];
-        let rows = question.checks().into_iter().map(list_default_cells);
-        text = replace_block(&text, &format!("## {}", question.text), &table(head, rows));
+        let (before, section) = text.split_once(&format!("## {}", question.text)).expect(question.text);
+        let old = section.lines().find(|line| line.starts_with("<!-- checks: ")).expect(question.text);
+        let codes = Vec::from_iter(question.checks().iter().map(|check| check.code)).join(" ");
+        let section = section.replacen(old, &format!("<!-- checks: {codes} -->"), 1);
+        text = format!("{before}## {}{section}", question.text);
     }
+    text = rce_output::generated::write_check_tables(&text, &[Default::default()]);
     let causes = CHECKS.into_iter().filter(|check| !check.explains.is_empty());
     let inhibited = causes.map(|cause| [codes([cause.code]), codes(cause.explains)]);
     let inhibited = table(["While this check fires", "the alerts of these checks are not sent"], inhibited);

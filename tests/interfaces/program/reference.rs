@@ -65,7 +65,7 @@ fn terminal_gets_plain_text_of_its_width_and_a_pipe_gets_markdown() {
         let text = run("script", &["-qec", &format!("stty cols 100; '{PROGRAM}' {command}"), "/dev/null"])
             .replace('\r', "");
         assert!(text.contains(wanted), "{text:.3000}");
-        assert_eq!(["<br>", "](", "|---", "`"].into_iter().find(|mark| text.contains(mark)), None);
+        assert_eq!(["<br>", "<!--", "](", "|---", "`"].into_iter().find(|mark| text.contains(mark)), None);
         // A block of code is not broken.
         assert_eq!(
             text.lines().find(

@@ -166,10 +166,10 @@ fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
     group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
 }
 
-/// Returns a summary without the first node that it names, and the label of that node; empty if there is none.
+/// Returns a summary without the node of its finding, and the label of that node; empty unless it concerns exactly one.
 fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
-    let mut words = finding.summary.split(' ').map(|word| word.trim_end_matches([':', ',', ';', '.']));
-    let node = words.find(|word| view.member_by_label(word).is_some()).unwrap_or_default();
+    let [node] = &finding.subject.nodes[..] else { return (finding.summary.clone(), "") };
+    let node = &**node;
     let name = view.member_by_label(node).and_then(|member| view.write_remark(member, ""));
     let summary = finding.summary.replace(node, "");
     (name.map_or_else(|| summary.clone(), |name| summary.replacen(&format!(" ({name}"), " (", 1)), node)
