@@ -23,15 +23,13 @@ use rce_cluster::parse::ParseCache;
 use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 use rce_cluster::parse::slow_log::SlowLog;
 use rce_diagnosis::checks::CheckResult;
-use rce_trackers::HistorySummary;
-use rce_trackers::Trackers;
 use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
 use rce_trackers::membership::IdsByCluster;
 use rce_trackers::previous_poll::PreviousPoll;
+use rce_trackers::{HistorySummary, Trackers};
 
 pub use state_file::StateIdentity;
-#[doc(hidden)]
 pub use state_file::{SavedState, StateError};
 
 /// What the exporter remembers of one cluster from poll to poll.

@@ -12,7 +12,6 @@ mod reply_format;
 pub use command_id::CommandId;
 use queried_settings::CONFIG_GET;
 pub use queried_settings::QUERIED_SETTINGS;
-#[doc(hidden)]
 pub use replies::ClassifiedReplies;
 pub use replies::{CommandReply, Replies};
 pub use reply_format::ReplyFormat;

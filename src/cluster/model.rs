@@ -6,7 +6,6 @@ pub mod check_limits;
 pub mod child_process;
 pub mod client_failures;
 pub mod clock_offset;
-#[doc(hidden)]
 pub mod cluster_labels;
 pub mod cluster_nodes;
 pub mod cluster_view;
@@ -27,7 +26,6 @@ pub mod log_message;
 pub mod markdown_escape;
 pub mod migration;
 pub mod node_snapshot;
-#[doc(hidden)]
 pub mod operator;
 pub mod persistence;
 pub mod plural;

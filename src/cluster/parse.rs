@@ -19,7 +19,6 @@ mod slot_migrations;
 mod slot_stats;
 pub mod slow_log;
 
-#[doc(hidden)]
 pub use blocked_clients::parse_blocked_clients;
 pub use cache::ParseCache;
 pub use client_list::parse_redirected_clients;

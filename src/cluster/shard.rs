@@ -26,8 +26,8 @@ mod votes;
 
 pub use capacity::{MemoryUse, list_weaknesses};
 pub use copies::{
-    FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_claimant,
-    is_spare_copy, list_replicas,
+    FLUSHES, KeyShortage, compare_copies, count_extra_keys, find_key_shortage, find_root, find_winner,
+    is_claimant, is_spare_copy, list_replicas,
 };
 pub use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,

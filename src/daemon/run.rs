@@ -16,10 +16,8 @@ pub mod known_names;
 pub mod maintenance;
 pub mod open_files_limit;
 pub mod output;
-#[doc(hidden)]
 pub mod pasted_files;
 mod poll_loops;
-#[doc(hidden)]
 pub mod reference;
 mod restart_after_panic;
 pub mod slot_moves;

@@ -32,7 +32,6 @@ pub use procedures::to_anchor;
 pub use runbooks::{write_procedures, write_runbook};
 pub use step::is_caution;
 pub use step::{ShellCommand, Step};
-#[doc(hidden)]
 pub use {
     procedures::PROCEDURES_PAGE,
     step::{LastResort, MarkedStep},

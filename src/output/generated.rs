@@ -18,11 +18,8 @@ pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager};
 pub use annotations::add_dashboard_links;
 pub use check_table::{insert_configured_values, list_default_cells, write_check_tables};
 pub use dashboards::generate_dashboards;
-#[doc(hidden)]
 pub use notification_templates::notification_templates;
-#[doc(hidden)]
 pub use operator_config::operator_config;
-#[doc(hidden)]
 pub use receivers::ReceiverChoice;
 pub use receivers::{EMAIL, OPSGENIE, Receivers};
 
@@ -52,7 +49,6 @@ pub fn acl_line(since: &[&str]) -> String {
 }
 
 /// The same without CONFIG GET, whose permission also reads the servers' passwords.
-#[doc(hidden)]
 pub fn acl_line_without_settings(since: &[&str]) -> String {
     let mut rules = list_acl_rules(since);
     rules.retain(|rule| *rule != CommandId::ConfigGet.definition().acl_rule);

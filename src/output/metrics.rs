@@ -27,7 +27,6 @@ pub use collector::{ClusterCollector, encode};
 pub use exposition_format::ExpositionFormat;
 pub use family::{FamilyName, encode_sample};
 pub use family::{MetricKind, SampleValue};
-#[doc(hidden)]
 pub use series_set::SeriesSet;
 
 use rce_analysis::poll_result::PollResult;

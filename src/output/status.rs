@@ -10,7 +10,6 @@ pub use json::api;
 pub use pages::cluster_filter::ClusterFilter;
 pub use pages::cluster_page::render_cluster_page;
 pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
-#[doc(hidden)]
 pub use pages::incidents::{render_incident_markdown, render_incident_page};
 pub use pages::runbook_pages::{render_runbook, render_runbook_index};
 pub use pages::runbook_pages::{render_runbook_page, write_runbook_for_clusters};

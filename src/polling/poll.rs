@@ -48,7 +48,6 @@ use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
 use blocked_clients::BlockedClientReader;
 pub use concurrency_limit::ConcurrencyLimit;
-#[doc(hidden)]
 pub use concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
 use connection_probes::Prober;
 use endpoint_names::EndpointNames;

@@ -43,5 +43,4 @@ pub use reply_reader::ByteStream;
 pub(crate) use shared_connection::SharedConnection;
 pub use tls::TlsClient;
 
-#[doc(hidden)]
 pub use crate::schedule::QueryOptions;

@@ -6,7 +6,7 @@ use super::counter_rates::CounterRates;
 use super::load::NodeLoad;
 use super::requests::WritePauses;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, ServiceSigns};
+use rce_cluster::model::cluster_view::{ClusterView, ServiceSigns, find_port_zero};
 
 /// Returns the signs of each member, by its index, which is also that of `loads`. A PING may take `max_response` seconds.
 pub(super) fn complete_signs(
@@ -26,7 +26,7 @@ pub(super) fn complete_signs(
         signs.is_paused |= pauses.paused.contains_key(&member.id);
         signs.turns_clients_away = dead_ends.contains(&member.id)
             || member.announced_address_error.is_some()
-            || !view.find_port_zero(member).is_empty()
+            || !find_port_zero(view, member).is_empty()
             || member.snapshot.as_ref().is_some_and(|snapshot| snapshot.has_failed_probe());
     }
     all

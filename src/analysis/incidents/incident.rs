@@ -14,6 +14,7 @@ use super::timeline::{Entry, Timeline, shorten};
 use super::total_outage::TotalOutage;
 use super::{PollFacts, UrgentFinding};
 use rce_cluster::model::client_failures::ClientFailures;
+use rce_cluster::model::cluster_view::has_kept_running;
 use rce_cluster::model::finding::{Change, Severity};
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::MAX_POLL_INTERVALS;
@@ -302,7 +303,7 @@ impl Incident {
             self.harm = *before;
             self.harm.add_period(outage.period, failures, interval);
             self.chart.raise_since(since, self.harm.last_share());
-        } else if view.has_kept_running(since) && self.harm.last_at() >= Some(since) {
+        } else if has_kept_running(view, since) && self.harm.last_at() >= Some(since) {
             self.harm = *before;
             if self.harm.last_at().is_none() {
                 self.harm.skip_to(since.minus(interval));

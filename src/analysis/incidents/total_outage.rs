@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::PollFacts;
 use super::harm::Period;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, has_kept_running};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::SHORT_ABSENCE;
@@ -78,7 +78,7 @@ impl Unreached {
         let view = poll.view;
         let uptime = view.members.iter().filter_map(|it| it.snapshot_with_info()?.uptime_seconds()).max()?;
         let started_at = view.polled_at.minus(Duration::from_secs(uptime));
-        let is_proven = !view.has_kept_running(self.first_poll)
+        let is_proven = !has_kept_running(view, self.first_poll)
             && self.last_blind_poll.is_none_or(|at| at.duration_since(started_at) <= MAX_START_TIME)
             && (self.had_slots || (poll.summary.had_slots && !is_new_cluster(view)));
         let period = Period { until: self.period.until.max(started_at.min(counted_from)), ..self.period };

@@ -4,14 +4,14 @@
 use super::node_selection::{NodeNames, select_nodes};
 use super::ok_to_stop::{Handover, StopAnswer};
 use super::restart_plan::{RestartPlan, RestartStep, find_run_id};
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, has_containers};
 use rce_diagnosis::advice::{Reader, write_planned_repair};
 
 /// Whether the commands for this reader must name nodes. A pod always returns at a new address, and another container may. Elsewhere
 /// the commands stay as scripts know them.
 pub fn needs_names(view: &ClusterView, reader: Reader) -> bool {
     view.has_pods()
-        || (reader == Reader::Person && (view.operator.exporter.is_some() || view.has_containers()))
+        || (reader == Reader::Person && (view.operator.exporter.is_some() || has_containers(view)))
 }
 
 /// The same plan with commands that name the nodes, if the reader needs them.

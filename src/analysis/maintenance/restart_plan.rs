@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::ok_to_stop::{Answer, Handover, StopAnswer, StopSimulation};
 use super::waits::{scale_by_memory, write_wait};
 use crate::poll_result::PollResult;
-use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::cluster_view::{Member, explain_missing_cluster};
 use rce_cluster::model::server_version::ServerVersion;
 
 /// A step of a plan. It may begin when all commands of the previous one have ended that wait for something.
@@ -54,7 +54,7 @@ impl RestartPlan {
 
 /// Plans the restart of these members, which are indices into those of the view.
 pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
-    if let Some(reason) = result.view.explain_missing_cluster() {
+    if let Some(reason) = explain_missing_cluster(&result.view) {
         return RestartPlan { steps: Vec::new(), blocked: vec![StopAnswer::cannot_tell(reason)] };
     }
     let mut simulation = StopSimulation::new(result);

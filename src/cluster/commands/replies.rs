@@ -93,7 +93,6 @@ impl Replies {
 }
 
 /// Replies together with the cause of their error. [`Replies`] has no field for it, because other code builds it with a literal.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ClassifiedReplies {
     /// The replies.

@@ -41,13 +41,17 @@ use tls_options::TlsOptions;
 
 pub use build::build_pasted_view;
 pub use build::build_view;
-pub use endpoints::{DeadEnd, ENDPOINT_TYPE};
-pub use host_names::{HostName, find_pod};
+pub use endpoints::{DeadEnd, ENDPOINT_TYPE, find_port_zero, find_replication_address};
+pub use failed_seeds::explain_missing_cluster;
+pub use host_names::{HostName, can_have_name, find_pod, find_successor_in_pod, has_containers};
 pub use member::Member;
 pub use membership::is_same_cluster;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress};
-pub use service_signs::{OutageReason, ServiceSigns};
-pub use slot_coverage::Coverage;
+pub use migrations::find_hidden_owners;
+pub use response_times::measure_response;
+pub use service_signs::{OutageReason, ServiceSigns, are_all_silent, has_kept_running};
+pub use slot_coverage::{Coverage, count_contested_slots, find_duplicated_slots, find_owner_that_lacks};
+pub use sync_fallback::{count_acknowledging_replicas, has_fallen_back_to_sync};
 
 /// Default of `cluster-node-timeout`, in seconds.
 pub const DEFAULT_NODE_TIMEOUT: f64 = 15.0;
@@ -218,25 +222,6 @@ impl ClusterView {
         successors
     }
 
-    /// Whether a replica has the new address of its primary in its node table, but still calls another one.
-    #[doc(hidden)]
-    pub fn calls_old_address(&self, replica: &Member, primary: &Member) -> bool {
-        let row = replica
-            .row_of(primary.id)
-            .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
-        let Some((listed, called)) = row.and_then(|row| row.address.as_ref()).zip(replica.called_address())
-        else {
-            return false;
-        };
-        let are_ips = [&listed.host, &called.host].iter().all(|host| host.parse::<IpAddr>().is_ok());
-        // With TLS, replication can use another port than the node table shows.
-        let has_one_port = !self.facts.uses_tls
-            && ["tls-cluster", "tls-replication"].iter().all(|name| replica.setting(name) != Some("yes"));
-        let is_syncing = replica.link().is_some_and(|link| link.sync_in_progress)
-            || primary.has_replica_waiting_for_sync();
-        are_ips && !is_syncing && (listed.host != called.host || (has_one_port && listed.port != called.port))
-    }
-
     /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.
     #[doc(hidden)]
     pub fn connection_at_primary(&self, replica: &Member) -> Option<&ConnectedReplica> {
@@ -383,4 +368,22 @@ impl ClusterView {
         let peers = self.members.len().saturating_sub(1) as f64;
         2.0 * (1.0 + 2.0 * peers / timeout.max(0.001))
     }
+}
+
+/// Whether a replica has the new address of its primary in its node table, but still calls another one.
+pub fn calls_old_address(view: &ClusterView, replica: &Member, primary: &Member) -> bool {
+    let row = replica
+        .row_of(primary.id)
+        .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
+    let Some((listed, called)) = row.and_then(|row| row.address.as_ref()).zip(replica.called_address())
+    else {
+        return false;
+    };
+    let are_ips = [&listed.host, &called.host].iter().all(|host| host.parse::<IpAddr>().is_ok());
+    // With TLS, replication can use another port than the node table shows.
+    let has_one_port = !view.facts.uses_tls
+        && ["tls-cluster", "tls-replication"].iter().all(|name| replica.setting(name) != Some("yes"));
+    let is_syncing =
+        replica.link().is_some_and(|link| link.sync_in_progress) || primary.has_replica_waiting_for_sync();
+    are_ips && !is_syncing && (listed.host != called.host || (has_one_port && listed.port != called.port))
 }

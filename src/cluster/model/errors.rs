@@ -6,7 +6,6 @@ mod error_replies;
 pub mod released_texts;
 
 pub use cause::ClassifiedError;
-#[doc(hidden)]
 pub use cause::ErrorCause;
 pub use error_replies::find_denied_user;
 

@@ -23,13 +23,10 @@ use super::time::MonotonicTime;
 
 pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
-#[doc(hidden)]
 pub use change::Change;
 pub use change::{CHANGED_AT_SAME_TIME, ChangeUnit};
 pub use evidence::EvidenceValue;
-#[doc(hidden)]
 pub use fluctuation::Fluctuation;
-#[doc(hidden)]
 pub use group::NodeGroup;
 pub use placeholder::Placeholder;
 
@@ -147,7 +144,6 @@ pub struct Finding {
 }
 
 /// Whether a finding reports nothing but planned work, for which nobody needs a notification.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Planning {
     /// It reports a problem, or may do so.
@@ -202,12 +198,6 @@ impl Finding {
         entries: impl IntoIterator<Item = (impl ToString, impl Into<EvidenceValue>)>,
     ) -> Self {
         self.with_evidence(name, EvidenceValue::map(entries))
-    }
-
-    /// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
-    #[doc(hidden)]
-    pub fn shown_evidence(&self) -> impl Iterator<Item = &(&'static str, EvidenceValue)> {
-        self.evidence.iter().filter(|(_, value)| !value.to_string().is_empty())
     }
 
     /// Marks it as a finding about a fluctuating value, which several polls must confirm.
@@ -353,4 +343,9 @@ impl fmt::Display for Subject {
         }
         if parts.is_empty() { f.write_str("cluster") } else { f.write_str(&parts.join(", ")) }
     }
+}
+
+/// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
+pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = &(&'static str, EvidenceValue)> {
+    finding.evidence.iter().filter(|(_, value)| !value.to_string().is_empty())
 }

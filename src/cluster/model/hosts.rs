@@ -49,18 +49,6 @@ fn host_name<'a>(facts: &ServiceFacts, member: &'a Member) -> &'a str {
     }
 }
 
-impl ClusterView {
-    /// The address of the host of a member, also if it does not reply; `None` where addresses are not those of hosts.
-    #[doc(hidden)]
-    pub fn find_host<'a>(&self, member: &'a Member) -> Option<&'a str> {
-        member
-            .announced_address
-            .as_ref()
-            .filter(|_| self.facts.addresses_are_hosts)
-            .map(|address| &*address.host)
-    }
-}
-
 impl<'a> Hosts<'a> {
     pub fn new(view: &'a ClusterView, limits: &Limits) -> Self {
         let mut hosts =
@@ -128,4 +116,9 @@ impl<'a> Hosts<'a> {
         let resident = fold_field(nodes, "used_memory_rss", u64::saturating_add)?;
         Some((resident, self.memory_size(nodes)?))
     }
+}
+
+/// The address of the host of a member, also if it does not reply; `None` where addresses are not those of hosts.
+pub fn find_host<'a>(view: &ClusterView, member: &'a Member) -> Option<&'a str> {
+    member.announced_address.as_ref().filter(|_| view.facts.addresses_are_hosts).map(|address| &*address.host)
 }

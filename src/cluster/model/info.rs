@@ -110,13 +110,6 @@ impl Info {
             .map(|(line, key)| (self.layout.key_name(*key), self.value_at(line)))
     }
 
-    /// The sum of a count of the section keyspace, such as `keys`, over all databases.
-    #[doc(hidden)]
-    pub fn sum_databases(&self, count: &str) -> u64 {
-        let databases = self.with_prefix("db").filter(|(number, _)| number.parse::<u32>().is_ok());
-        databases.filter_map(|(_, line)| sub_value(line, count)?.parse().ok()).fold(0, u64::saturating_add)
-    }
-
     /// The lines whose keys begin with `prefix`: the rest of the key, and the value.
     pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         let Some(&initial) = prefix.as_bytes().first() else { return Either::Left(self.iter()) };
@@ -175,6 +168,12 @@ pub fn parse_digits(digits: &[u8]) -> Option<u64> {
 /// Finds the value of `key` in `k=v,k=v`. Newer servers add keys.
 pub fn sub_value<'a>(value: &'a str, key: &str) -> Option<&'a str> {
     value.split([',']).find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
+}
+
+/// The sum of a count of the section keyspace, such as `keys`, over all databases.
+pub fn sum_databases(info: &Info, count: &str) -> u64 {
+    let databases = info.with_prefix("db").filter(|(number, _)| number.parse::<u32>().is_ok());
+    databases.filter_map(|(_, line)| sub_value(line, count)?.parse().ok()).fold(0, u64::saturating_add)
 }
 
 #[cfg(test)]

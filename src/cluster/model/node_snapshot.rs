@@ -4,7 +4,6 @@ mod alternative_sources;
 pub mod command_counts;
 pub mod error_counts;
 pub mod new_connections;
-#[doc(hidden)]
 pub mod pings;
 mod replication;
 pub(crate) mod setting_index;

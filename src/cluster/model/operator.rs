@@ -11,7 +11,6 @@ pub const EXPORTER: &str = "redis-cluster-exporter";
 pub const REDIS_CLI: &str = "redis-cli";
 
 /// How a person calls the programs and logs in. Key `operator:` of a cluster, and what follows from its other keys.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Operator {
     /// The ACL user whose password is in `REDISCLI_AUTH`; `None` for the user `default`.

@@ -24,7 +24,6 @@ pub struct WallClock {
 }
 
 /// A time in which the exporter itself did not run.
-#[doc(hidden)]
 pub type OwnPause = std::ops::Range<MonotonicTime>;
 
 /// The current time on both clocks of the exporter.

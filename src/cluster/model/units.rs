@@ -257,7 +257,6 @@ pub(crate) fn format_size(bytes: u64) -> String {
 ///
 /// # Errors
 /// The value is none.
-#[doc(hidden)]
 pub fn severity<'de, D: Deserializer<'de>, T: From<Severity>>(from: D) -> Result<T, D::Error> {
     let find = |text: &str| {
         let mut all = Severity::ALL.into_iter();

@@ -12,7 +12,6 @@ const MAX_NAME_LENGTH: usize = 64;
 
 /// Parses the entries, and leaves out those that are incomplete. `command_stats` is the node's INFO commandstats. `None` if the
 /// reply is no list.
-#[doc(hidden)]
 pub fn parse_slow_log(reply: &Reply, command_stats: Option<&Info>) -> Option<Vec<SlowCommand>> {
     Some(reply.array()?.iter().filter_map(|entry| parse_entry(entry.array()?, command_stats)).collect())
 }

@@ -6,7 +6,7 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::eviction::Eviction;
 use crate::model::formats::{format_bytes, format_keys};
-use crate::model::info::Info;
+use crate::model::info::{Info, sum_databases};
 use crate::model::plural::format_count;
 
 /// The memory of a full cache differs from its limit by up to this part of it, also on its replicas.
@@ -33,7 +33,7 @@ impl MemoryUse {
             used: info.unsigned("used_memory")?.saturating_sub(not_counted),
             limit: info.unsigned("maxmemory").filter(|limit| *limit > 0),
             eviction: Eviction::from_info(info).unwrap_or(Eviction::NoKeys),
-            keys: (info.sum_databases("keys"), info.sum_databases("expires")),
+            keys: (sum_databases(info, "keys"), sum_databases(info, "expires")),
             allowed_ratio: None,
         })
     }

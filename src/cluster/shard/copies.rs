@@ -32,14 +32,6 @@ impl Member {
         self.is_replicated_by(replica) && replica.flagged_by == 0
     }
 
-    /// How many more keys a replica has that receives its writes. Before Redis 7.2, a replica keeps the keys of slots that its primary
-    /// has lost.
-    #[doc(hidden)]
-    pub fn count_extra_keys_of(&self, replica: &Self) -> u64 {
-        let keys = replica.keys().zip(self.keys()).filter(|_| self.is_followed_by(replica));
-        keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
-    }
-
     /// Whether all writes that a replica has applied are a part of its replication history.
     #[doc(hidden)]
     pub fn has_history_of(&self, replica: &Self) -> bool {
@@ -127,4 +119,11 @@ pub fn find_key_shortage(primary: &Member, replica: &Member) -> Option<KeyShorta
     } else {
         KeyShortage::Emptied
     })
+}
+
+/// How many more keys a replica has than the primary that it follows. Before Redis 7.2, a replica keeps the keys of slots that its primary
+/// has lost.
+pub fn count_extra_keys(primary: &Member, replica: &Member) -> u64 {
+    let keys = replica.keys().zip(primary.keys()).filter(|_| primary.is_followed_by(replica));
+    keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
 }

@@ -19,7 +19,7 @@ use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
 use rce_analysis::maintenance::restart_plan::{self, RestartPlan};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::cluster_view::{Member, explain_missing_cluster};
 use rce_diagnosis::advice::Reader;
 use rce_diagnosis::operations::nodes::is_host_name;
 use rce_output::status::{restart_plan as restart_report, stop_answer};
@@ -82,7 +82,7 @@ fn answer_for_clusters<'a>(
     let (unknown, mut answers) = (list_unknown(results, names), Vec::new());
     for result in results.iter().filter(|_| !unknown.is_empty()) {
         answers
-            .extend(result.view.explain_missing_cluster().map(|why| (result, StopAnswer::cannot_tell(why))));
+            .extend(explain_missing_cluster(&result.view).map(|why| (result, StopAnswer::cannot_tell(why))));
     }
     if answers.is_empty() && !unknown.is_empty() {
         return Err(MaintenanceError::UnknownNodes(unknown.join(", ")));
@@ -179,7 +179,7 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
     let mut pollers = create_pollers(config);
     let mut results = poll_all(&mut pollers).await;
     let names = NodeNames { nodes: Vec::new(), zones: command.zones.clone() };
-    let missing = Vec::from_iter(results.iter().filter_map(|result| result.view.explain_missing_cluster()));
+    let missing = Vec::from_iter(results.iter().filter_map(|result| explain_missing_cluster(&result.view)));
     if let (Some(zone), []) = (list_unknown(&results, &names).into_iter().next(), &missing[..]) {
         return Err(MaintenanceError::UnknownNodes(zone));
     }

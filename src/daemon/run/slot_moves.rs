@@ -13,7 +13,7 @@ use rce_analysis::maintenance::ok_to_stop::Answer;
 use rce_analysis::maintenance::slot_moves::{Goal, MovePlan, SlotStatistics, plan_moves};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, explain_missing_cluster};
 use rce_diagnosis::checks::Context;
 use rce_output::status::move_plan;
 use rce_polling::config::{Cluster, Config};
@@ -50,7 +50,7 @@ pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, 
     for (cluster, mut poller) in config.clusters.iter().zip(create_pollers(config)) {
         let first = poller.poll().await;
         if select_nodes(&first.view, &names).members.is_empty() {
-            silent.extend(first.view.explain_missing_cluster().map(|why| (first, Err(why))));
+            silent.extend(explain_missing_cluster(&first.view).map(|why| (first, Err(why))));
             continue;
         }
         let (result, statistics) = measure(&mut poller, config.poll.interval).await;

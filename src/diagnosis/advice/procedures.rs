@@ -24,7 +24,6 @@ use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, Votes, find_winner};
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
-#[doc(hidden)]
 pub const PROCEDURES_PAGE: &str =
     concat!(include_str!("../../../docs/runbooks/procedures.md"), "\n", include_str!("procedures.steps.md"));
 

@@ -12,6 +12,7 @@ use super::{placeholders, pods, replacements};
 use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::service::ServiceFacts;
 use rce_cluster::shard::Presence;
 
 /// The role of the nodes that a step on a host brings back or may start.
@@ -80,7 +81,7 @@ impl<'a> StepList<'a> {
         // Without CONFIG, a change needs a restart, which does more harm than a temporary value prevents.
         let is_set_back = |step: &StepTemplate<'_>| step.outlasts_finding && step.calls(CHANGE_SETTING);
         self.skips_settings =
-            templates.len() > 1 && templates.iter().any(is_set_back) && self.view.facts.lacks_config_set();
+            templates.len() > 1 && templates.iter().any(is_set_back) && lacks_config_set(&self.view.facts);
         for (position, template) in templates.iter().enumerate() {
             self.operation = position;
             let first = self.steps.len();
@@ -363,4 +364,9 @@ fn mark_step(step: &mut MarkedStep, procedure: &'static str, effect: &StepEffect
 fn has_unsaved_loser(finding: &Finding, view: &ClusterView) -> bool {
     let saved = finding.nodes_with_role(role::ENDANGERED).iter().filter_map(|id| view.member(*id));
     !saved.fold(view.coverage.conflicting.clone(), |left, node| left.difference(&node.slots)).is_empty()
+}
+
+/// Whether a setting can be changed only in the configuration file.
+fn lacks_config_set(facts: &ServiceFacts) -> bool {
+    !facts.has_provider() && facts.refuses("CONFIG SET")
 }

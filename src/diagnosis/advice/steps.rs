@@ -33,7 +33,6 @@ pub fn find_marked_steps(
 }
 
 /// Returns the way out if the steps cannot be followed, as JSON has it; `None` if the finding has none.
-#[doc(hidden)]
 pub fn find_last_resort(
     check_result: &CheckResult,
     finding: &Finding,

@@ -6,7 +6,6 @@
 const LAST_RESORT: &str = "**Last resort:** ";
 
 /// Begins the paragraph before the steps that end every list.
-#[doc(hidden)]
 pub const AT_THE_END: &str = "**At the end**";
 
 /// The steps for one situation.

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use rce_cluster::model::address::{Address, Target};
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, find_successor_in_pod};
 
 /// Names of nodes, as they were given.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -76,7 +76,7 @@ fn has_host_name(view: &ClusterView, member: &Member, name: &str) -> bool {
         start.eq_ignore_ascii_case(name) && (rest.is_empty() || rest.starts_with('.'))
     });
     match view.pod_of(member) {
-        Some(_) => is_meant && view.find_successor_in_pod(member).and_then(|id| view.member(id)).is_none(),
+        Some(_) => is_meant && find_successor_in_pod(view, member).and_then(|id| view.member(id)).is_none(),
         None => is_meant && member.owns_label,
     }
 }

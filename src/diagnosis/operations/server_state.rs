@@ -2,7 +2,7 @@
 
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_keys;
-use rce_cluster::model::info::{Info, sub_value};
+use rce_cluster::model::info::{Info, sub_value, sum_databases};
 use rce_cluster::shard::{FLUSHES, is_loss};
 
 /// What an operation relies on, in addition to the process of the server.
@@ -97,7 +97,7 @@ impl ServerState {
 
 /// The keys of a server in all databases.
 pub fn count_keys(info: &Info) -> u64 {
-    info.sum_databases("keys")
+    sum_databases(info, "keys")
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use super::{EmitSample, Metric, SampleValue};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::cluster_view::count_contested_slots;
 use rce_cluster::model::event_log::TopologyChange;
 use rce_cluster::model::migration::MigrationMechanism;
 use rce_cluster::shard::Votes;
@@ -104,7 +105,7 @@ pub(super) static METRICS: &[Metric] = &[
         "slots_contested",
         "Slots that two or more primaries claim in their own node tables: split brain if it lasts for two \
          polls",
-        Cluster(|result| if_proven(result, result.view.count_contested_slots().into())),
+        Cluster(|result| if_proven(result, count_contested_slots(&result.view).into())),
     ),
     Metric::gauge(
         "slots_open",

@@ -15,7 +15,7 @@ use crate::dns::Resolver;
 use rce_analysis::history::History;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, can_have_name};
 use rce_cluster::model::time::MonotonicTime;
 
 /// Lookups of one cluster at the same time.
@@ -84,7 +84,7 @@ impl HostNameReader {
         if !self.task.is_empty() || self.cluster.service.skips_name_lookups {
             return;
         }
-        self.next.retain(|id, _| view.can_have_name(*id));
+        self.next.retain(|id, _| can_have_name(view, *id));
         let (mut due, now) = (Vec::new(), view.polled_at);
         let members = view.members.iter().filter(|member| view.hostname_of(member).is_none());
         let outside = view.list_empty_servers().map(|server| (server.id, server.target.ip()));

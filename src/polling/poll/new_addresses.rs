@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rce_cluster::model::address::{AddressTranslator, Target};
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, find_replication_address};
 
 #[derive(Default)]
 pub(super) struct NewAddresses {
@@ -29,7 +29,7 @@ impl NewAddresses {
         let of_peers = view.other_addresses();
         let of_peers =
             of_peers.filter_map(|row| Some(naming.translate(row.address.as_ref()?, row.hostname.as_deref())));
-        let of_replicas = view.owners().filter_map(|owner| view.find_replication_address(owner));
+        let of_replicas = view.owners().filter_map(|owner| find_replication_address(view, owner));
         for target in of_peers.chain(of_replicas.map(|address| naming.translate(&address, None))) {
             if self.tried.insert(target.clone()) {
                 targets.push(target);

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use rce_cluster::model::cluster_nodes::Role;
-use rce_cluster::model::node_snapshot::{ClusterInfo, NodeSnapshot, Replication};
+use rce_cluster::model::cluster_view::count_acknowledging_replicas;
+use rce_cluster::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::counters::{count_growth, measure_growth};
 use rce_trackers::load::ThreadTime;
@@ -69,7 +70,7 @@ impl Signs {
             is_replica: replication.is_some_and(|it| it.role == Role::Replica),
             is_link_up: replication.and_then(|it| it.link.as_ref()).is_some_and(|link| link.up),
             has_open_slot: snapshot.cluster_nodes.as_ref().is_ok_and(|reply| !reply.open_slots.is_empty()),
-            replicas: replication.map_or(0, Replication::count_acknowledging_replicas),
+            replicas: replication.map_or(0, count_acknowledging_replicas),
         })
     }
 }

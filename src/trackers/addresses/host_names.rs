@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, HostName, Member, find_pod};
+use rce_cluster::model::cluster_view::{ClusterView, HostName, Member, can_have_name, find_pod};
 
 /// Longest name that DNS allows.
 const MAX_LENGTH: usize = 253;
@@ -30,7 +30,7 @@ impl HostNameTracker {
 
     /// Adds a view, and returns the names of its members and of the empty servers outside the cluster.
     pub fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
-        self.names.retain(|id, _| view.members.is_empty() || view.can_have_name(*id));
+        self.names.retain(|id, _| view.members.is_empty() || can_have_name(view, *id));
         let mut found = std::mem::take(&mut self.found);
         // The nodes that reply come first: their names tell which others are credible.
         for member in view.members.iter().sorted_by_key(|member| !member.is_up()) {
@@ -79,7 +79,7 @@ impl HostNameTracker {
             by_start.entry(first_part(name)).or_default().insert(name);
         }
         let mut names = BTreeMap::new();
-        for (id, name) in self.names.iter().filter(|(id, _)| view.can_have_name(**id)) {
+        for (id, name) in self.names.iter().filter(|(id, _)| can_have_name(view, **id)) {
             let short = if by_start[first_part(name)].len() == 1 { first_part(name) } else { name };
             let shown =
                 view.member(*id).is_none_or(|member| !has_name_as_label(member, name)).then(|| short.into());

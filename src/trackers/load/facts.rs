@@ -192,17 +192,12 @@ pub struct SlowReplies {
 #[derive(Clone, Debug, Default)]
 pub struct NodeLoad {
     /// Of the last 15 seconds; `None` until the node has replied twice, and while it loads its data.
-    #[doc(hidden)]
     pub busy: Option<Busy>,
-    #[doc(hidden)]
     pub time_use: Option<Arc<TimeUse>>,
     /// The same when the node was neither saturated nor slow, up to ten minutes before it became so.
-    #[doc(hidden)]
     pub usual_time_use: Option<Arc<TimeUse>>,
     /// Whether the main thread has no time left.
-    #[doc(hidden)]
     pub is_saturated: bool,
-    #[doc(hidden)]
     pub slow_replies: Option<SlowReplies>,
     /// Seconds of its fastest recent reply.
     pub usual_response: Option<f64>,
@@ -211,15 +206,11 @@ pub struct NodeLoad {
     /// The commands that have entered its slow log since the exporter started; `None` if they cannot be counted.
     pub slow_commands: Option<u64>,
     /// Its recent stalls, oldest first, the short ones included.
-    #[doc(hidden)]
     pub stalls: Arc<[Stall]>,
     /// The number and the seconds of its stalls since the exporter started; `None` if it does not report its commands.
-    #[doc(hidden)]
     pub stall_totals: Option<(u64, f64)>,
     /// Whether its slow log is to be read now.
-    #[doc(hidden)]
     pub needs_slow_log: bool,
     /// `None` if it was not read.
-    #[doc(hidden)]
     pub slow_log: Option<SlowLog>,
 }

@@ -13,7 +13,7 @@ use super::facts::SlowReplies;
 use super::stalls::find_tolerated_wait;
 use crate::statistics::lower_median;
 use rce_cluster::model::check_limits::Limits;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, measure_response};
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
@@ -118,7 +118,7 @@ impl ReplyTimes {
         let snapshot = member.snapshot.as_deref()?;
         let (at, seconds) = (
             snapshot.queried_at,
-            surroundings.view.measure_response(snapshot).map(|time| time.as_secs_f64()),
+            measure_response(surroundings.view, snapshot).map(|time| time.as_secs_f64()),
         );
         let is_missing = member.error_cause().is_some_and(ErrorCause::is_missing_reply)
             || matches!(member.query_error(), Some(QueryError::Busy(_)));

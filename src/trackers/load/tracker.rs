@@ -20,7 +20,7 @@ use crate::counters::{Continuity, Readings, Window};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, are_all_silent};
 use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
@@ -76,7 +76,7 @@ impl LoadTracker {
         let replies = view.members.iter().map(|member| Some(&self.processes.get(&member.id)?.replies));
         let surroundings = Surroundings::new(view, replies, limits);
         // If no node replies, the exporter may have waited only for its own network.
-        let is_blind = view.are_all_silent();
+        let is_blind = are_all_silent(view);
         let mut loads = Vec::with_capacity(view.members.len());
         for (member, clock) in view.members.iter().zip(clocks) {
             let process = self.processes.entry(member.id).or_default();

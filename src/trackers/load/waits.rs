@@ -6,7 +6,7 @@ use super::activity::{ActivityTracker, Delay};
 use super::stalls::{MAX_COUNTED, find_shortest_stall};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, are_all_silent, measure_response};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
@@ -50,9 +50,9 @@ impl Waits {
                 self.new.push(wait);
             }
         }
-        let Some(response) = view.measure_response(snapshot).filter(|_| snapshot.info.is_ok()) else {
+        let Some(response) = measure_response(view, snapshot).filter(|_| snapshot.info.is_ok()) else {
             let silence = self.silence.get_or_insert(Silence { first: at, last: at, was_blind: false });
-            (silence.last, silence.was_blind) = (at, silence.was_blind || view.are_all_silent());
+            (silence.last, silence.was_blind) = (at, silence.was_blind || are_all_silent(view));
             return;
         };
         let silence = self.silence.take();

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::load::NodeLoad;
 use crate::previous_poll::PreviousPoll;
 use rce_cluster::model::child_process::ChildProcess;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, count_acknowledging_replicas};
 use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::migration::OpenMigration;
@@ -101,7 +101,7 @@ fn is_listed_by_voters(view: &ClusterView, member: &Member) -> bool {
 
 fn takes_unreplicated_writes(view: &ClusterView, node: Node<'_>, previous: &PreviousPoll) -> bool {
     node.member.owns_slots()
-        && node.member.replication().is_some_and(|own| own.count_acknowledging_replicas() == 0)
+        && node.member.replication().is_some_and(|own| count_acknowledging_replicas(own) == 0)
         && view.followers(node.member.id).next().is_some()
         && previous.has_advanced(node, |snapshot| snapshot.unsigned("rdb_changes_since_last_save"))
 }

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use super::{FreeMemory, Load, Measure, MovePlan, NodeLoad};
 use rce_cluster::model::address::Target;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, explain_missing_cluster};
 use rce_cluster::model::node_snapshot::{NodeSnapshot, SlotStat};
 use rce_cluster::model::plural::format_count_with;
 use rce_diagnosis::checks::Context;
@@ -57,7 +57,7 @@ pub fn measure_nodes(
     measure: Measure,
 ) -> Result<Vec<NodeLoad>, String> {
     let view = context.view;
-    let lack = view.explain_missing_cluster().or_else(|| view.find_lack_of_files());
+    let lack = explain_missing_cluster(view).or_else(|| view.find_lack_of_files());
     if let Some(reason) = lack.or_else(|| context.find_no_majority()) {
         return Err(reason);
     }

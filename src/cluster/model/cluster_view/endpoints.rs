@@ -60,26 +60,6 @@ impl ClusterView {
         found
     }
 
-    /// The peers that redirect the clients of an owner to port 0, each with its row of the owner. From 7.2 on, that port also means
-    /// that the owner has none for the exporter's protocol, with or without TLS. Clients with the other protocol arrive then.
-    #[doc(hidden)]
-    pub fn find_port_zero(&self, owner: &Member) -> Vec<(&Member, &NodeRow)> {
-        let rows =
-            self.matching_peer_rows(owner.id, |row| row.address.as_ref().is_some_and(|it| it.port == 0));
-        rows.filter(|(peer, _)| has_one_port(peer) || (replies_over_tcp(peer) && replies_over_tcp(owner)))
-            .collect()
-    }
-
-    /// Where replicas are connected to an owner that the exporter cannot connect to, if that is not the address for clients. Only
-    /// Valkey announces two addresses.
-    #[doc(hidden)]
-    pub fn find_replication_address(&self, owner: &Member) -> Option<Address> {
-        let announced = owner.announced_address.as_ref().filter(|_| owner.has_connect_failure())?;
-        let info = self.followers(owner.id).find(|replica| replica.is_link_up())?.info()?;
-        let address = Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?);
-        (info.text("valkey_version").is_some() && address != *announced).then_some(address)
-    }
-
     /// The host name that an owner announces.
     #[doc(hidden)]
     pub fn hostname_of<'a>(&'a self, owner: &'a Member) -> Option<&'a Arc<str>> {
@@ -94,4 +74,21 @@ fn replies_over_tcp(member: &Member) -> bool {
 /// Whether a node lists one port of each peer for all clients, as servers before 7.2 do.
 fn has_one_port(member: &Member) -> bool {
     member.has_feature(Feature::PortForEachProtocol) == Some(false)
+}
+
+/// The peers that redirect the clients of an owner to port 0, each with its row of the owner. From 7.2 on, that port also means
+/// that the owner has none for the exporter's protocol, with or without TLS. Clients with the other protocol arrive then.
+pub fn find_port_zero<'a>(view: &'a ClusterView, owner: &Member) -> Vec<(&'a Member, &'a NodeRow)> {
+    let rows = view.matching_peer_rows(owner.id, |row| row.address.as_ref().is_some_and(|it| it.port == 0));
+    rows.filter(|(peer, _)| has_one_port(peer) || (replies_over_tcp(peer) && replies_over_tcp(owner)))
+        .collect()
+}
+
+/// Where replicas are connected to an owner that the exporter cannot connect to, if that is not the address for clients. Only
+/// Valkey announces two addresses.
+pub fn find_replication_address(view: &ClusterView, owner: &Member) -> Option<Address> {
+    let announced = owner.announced_address.as_ref().filter(|_| owner.has_connect_failure())?;
+    let info = view.followers(owner.id).find(|replica| replica.is_link_up())?.info()?;
+    let address = Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?);
+    (info.text("valkey_version").is_some() && address != *announced).then_some(address)
 }

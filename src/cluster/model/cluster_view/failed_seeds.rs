@@ -8,22 +8,19 @@ use crate::model::formats::join_first;
 const NO_LOGIN: &str = "Add --cluster.username and --cluster.password-file, or give --config.file without a seed: a seed never gets \
                         the login of a configured cluster";
 
-impl ClusterView {
-    /// Why no node is known, with the errors of the seeds; `None` if one is.
-    #[doc(hidden)]
-    pub fn explain_missing_cluster(&self) -> Option<String> {
-        if !self.members.is_empty() {
-            return None;
-        }
-        let mut text = "no node of the cluster replies".to_owned();
-        if !self.failed_seeds.is_empty() {
-            let errors = self.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
-            text += &format!(" ({})", join_first(errors, 3));
-        }
-        let is_refused = self.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Auth(_)));
-        if is_refused && !self.operator.needs_login && self.operator.configuration.is_none() {
-            text += &format!(". {NO_LOGIN}");
-        }
-        Some(self.find_lack_of_files().unwrap_or(text))
+/// Why no node is known, with the errors of the seeds; `None` if one is.
+pub fn explain_missing_cluster(view: &ClusterView) -> Option<String> {
+    if !view.members.is_empty() {
+        return None;
     }
+    let mut text = "no node of the cluster replies".to_owned();
+    if !view.failed_seeds.is_empty() {
+        let errors = view.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
+        text += &format!(" ({})", join_first(errors, 3));
+    }
+    let is_refused = view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Auth(_)));
+    if is_refused && !view.operator.needs_login && view.operator.configuration.is_none() {
+        text += &format!(". {NO_LOGIN}");
+    }
+    Some(view.find_lack_of_files().unwrap_or(text))
 }

@@ -95,35 +95,6 @@ impl ClusterView {
         self.non_members.iter().filter(|server| server.is_alone && server.target.ip().is_some())
     }
 
-    /// Whether the name of this server is looked up and remembered.
-    #[doc(hidden)]
-    pub fn can_have_name(&self, id: NodeId) -> bool {
-        self.member(id).is_some() || self.list_empty_servers().any(|server| server.id == id)
-    }
-
-    /// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return by itself. A
-    /// pod in which several servers run proves nothing, so the port must be the same.
-    #[doc(hidden)]
-    pub fn find_successor_in_pod(&self, member: &Member) -> Option<NodeId> {
-        let pod = self.pod_of(member).filter(|_| !self.is_running(member))?;
-        let port = |target: &Target| match target {
-            Target::Tcp(address) => Some(address.port),
-            Target::Unix(_) => None,
-        };
-        let running = self
-            .members
-            .iter()
-            .filter(|other| other.is_up())
-            .filter_map(|other| Some((other.id, other.replies_at()?)));
-        let mut servers = running.chain(self.list_empty_servers().map(|server| (server.id, &server.target)));
-        let (id, _) = servers.find(|(id, target)| {
-            self.pod_of_server(*id)
-                .is_some_and(|other| (other.name, other.namespace) == (pod.name, pod.namespace))
-                && member.last_target().is_none_or(|own| port(own) == port(target))
-        })?;
-        Some(id)
-    }
-
     /// Whether the nodes run in Kubernetes, by their names or by the seed.
     #[doc(hidden)]
     pub fn has_pods(&self) -> bool {
@@ -131,14 +102,6 @@ impl ClusterView {
         !self.facts.has_provider()
             && (seed.is_some_and(Target::is_service)
                 || self.host_names.values().any(|name| find_pod(&name.full).is_some()))
-    }
-
-    /// Whether the nodes run in pods or in other containers, where a server is usually process 1.
-    #[doc(hidden)]
-    pub fn has_containers(&self) -> bool {
-        self.has_pods()
-            || (!self.facts.has_provider()
-                && self.snapshots().any(|node| node.unsigned("process_id") == Some(1)))
     }
 
     /// Adds names from elsewhere for the members that have none. DNS has no name for a pod that is gone.
@@ -199,4 +162,37 @@ impl ClusterView {
             (name, None) => name.map(str::to_owned),
         }
     }
+}
+
+/// Whether the name of this server is looked up and remembered.
+pub fn can_have_name(view: &ClusterView, id: NodeId) -> bool {
+    view.member(id).is_some() || view.list_empty_servers().any(|server| server.id == id)
+}
+
+/// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return by itself. A
+/// pod in which several servers run proves nothing, so the port must be the same.
+pub fn find_successor_in_pod(view: &ClusterView, member: &Member) -> Option<NodeId> {
+    let pod = view.pod_of(member).filter(|_| !view.is_running(member))?;
+    let port = |target: &Target| match target {
+        Target::Tcp(address) => Some(address.port),
+        Target::Unix(_) => None,
+    };
+    let running = view
+        .members
+        .iter()
+        .filter(|other| other.is_up())
+        .filter_map(|other| Some((other.id, other.replies_at()?)));
+    let mut servers = running.chain(view.list_empty_servers().map(|server| (server.id, &server.target)));
+    let (id, _) = servers.find(|(id, target)| {
+        view.pod_of_server(*id)
+            .is_some_and(|other| (other.name, other.namespace) == (pod.name, pod.namespace))
+            && member.last_target().is_none_or(|own| port(own) == port(target))
+    })?;
+    Some(id)
+}
+
+/// Whether the nodes run in pods or in other containers, where a server is usually process 1.
+pub fn has_containers(view: &ClusterView) -> bool {
+    view.has_pods()
+        || (!view.facts.has_provider() && view.snapshots().any(|node| node.unsigned("process_id") == Some(1)))
 }

@@ -31,23 +31,6 @@ impl ClusterView {
         primary.is_some_and(|reply| reply.open_slots.iter().all(|other| other.slot != open.slot))
     }
 
-    /// The slots that a primary imports, and whose present owner it has missed, each with that owner. A node ignores what its peers
-    /// report about a slot that it imports. So after a failover of the source, it lists the former primary as the owner, or none.
-    #[doc(hidden)]
-    pub fn find_hidden_owners(&self, target: &Member) -> Vec<(u16, &Member)> {
-        let Some(reply) = target.cluster_nodes().filter(|_| target.is_primary()) else { return Vec::new() };
-        let mut hidden = Vec::new();
-        for open in reply.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing) {
-            let mut owners = self.owners().filter(|owner| owner.slots.contains(open.slot));
-            let (Some(owner), None) = (owners.next(), owners.next()) else { continue };
-            let row = target.row_of(owner.id).filter(|row| row.primary.is_none() && !row.is_flagged());
-            if owner.is_up() && row.is_some_and(|row| !row.slots.contains(open.slot)) {
-                hidden.push((open.slot, owner));
-            }
-        }
-        hidden
-    }
-
     /// Migrations by SETSLOT. Source and target report the slot, since Valkey 8 their replicas too.
     fn setslot_migrations(&self) -> Vec<OpenMigration> {
         let mut slots: BTreeMap<u16, OpenMigration> = BTreeMap::new();
@@ -116,4 +99,20 @@ impl ClusterView {
         let unassigned = unassigned.into_iter().flat_map(SlotSet::iter);
         migrating.flat_map(|migration| migration.slots.iter()).chain(unassigned).take(limit).collect()
     }
+}
+
+/// The slots that a primary imports, and whose present owner it has missed, each with that owner. A node ignores what its peers
+/// report about a slot that it imports. So after a failover of the source, it lists the former primary as the owner, or none.
+pub fn find_hidden_owners<'a>(view: &'a ClusterView, target: &Member) -> Vec<(u16, &'a Member)> {
+    let Some(reply) = target.cluster_nodes().filter(|_| target.is_primary()) else { return Vec::new() };
+    let mut hidden = Vec::new();
+    for open in reply.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing) {
+        let mut owners = view.owners().filter(|owner| owner.slots.contains(open.slot));
+        let (Some(owner), None) = (owners.next(), owners.next()) else { continue };
+        let row = target.row_of(owner.id).filter(|row| row.primary.is_none() && !row.is_flagged());
+        if owner.is_up() && row.is_some_and(|row| !row.slots.contains(open.slot)) {
+            hidden.push((open.slot, owner));
+        }
+    }
+    hidden
 }

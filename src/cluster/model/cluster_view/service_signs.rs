@@ -142,25 +142,10 @@ impl ClusterView {
             && (member.error_cause() == Some(ErrorCause::ConnectionRefused) || !member.has_its_address())
     }
 
-    /// Whether no node replies. Such a poll does not show whether a node is blocked.
-    #[doc(hidden)]
-    pub fn are_all_silent(&self) -> bool {
-        self.signs.iter().all(|signs| signs.is_silent) && !self.members.iter().any(Member::is_busy)
-    }
-
     /// Whether the poll shows nothing about the service: no node replies, and no host shows that its server has ended.
     #[doc(hidden)]
     pub fn is_blind(&self) -> bool {
         self.signs.iter().all(|signs| signs.is_silent && !signs.has_ended) && !self.signs.is_empty()
-    }
-
-    /// Whether a node has run since before a time. If all hosts refused the exporter then, a firewall or a proxy did, and clients
-    /// may have been served.
-    #[doc(hidden)]
-    pub fn has_kept_running(&self, since: MonotonicTime) -> bool {
-        let mut uptimes =
-            self.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
-        uptimes.any(|uptime| uptime as f64 > self.polled_at.seconds_since(since) + 1.0)
     }
 }
 
@@ -181,7 +166,7 @@ fn is_blocked(member: &Member) -> bool {
 fn is_unresponsive(view: &ClusterView, previous: &ClusterView, member: &Member) -> bool {
     previous.polled_at < view.polled_at
         && has_no_reply(member)
-        && !previous.are_all_silent()
+        && !are_all_silent(previous)
         && previous.member(member.id).is_some_and(has_no_reply)
         && view.members.iter().filter(|member| has_no_reply(member)).count() * 2 < view.members.len()
 }
@@ -211,4 +196,16 @@ fn is_unreachable(member: &Member) -> bool {
         Some(QueryError::Tls(_)) => !member.error_cause().is_some_and(ErrorCause::is_login_failure),
         _ => false,
     }
+}
+
+/// Whether a node has run since before a time. If all hosts refused the exporter then, a firewall or a proxy did, and clients
+/// may have been served.
+pub fn has_kept_running(view: &ClusterView, since: MonotonicTime) -> bool {
+    let mut uptimes = view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
+    uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0)
+}
+
+/// Whether no node replies. Such a poll does not show whether a node is blocked.
+pub fn are_all_silent(view: &ClusterView) -> bool {
+    view.signs.iter().all(|signs| signs.is_silent) && !view.members.iter().any(Member::is_busy)
 }

@@ -125,34 +125,29 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
     by_most
 }
 
-impl ClusterView {
-    /// The slots of the node ids under which two servers reply.
-    #[doc(hidden)]
-    pub fn find_duplicated_slots(&self) -> SlotSet {
-        SlotSet::union_of(self.owners().filter(|owner| owner.duplicate.is_some()).map(|owner| &owner.slots))
-    }
+/// The slots of the node ids under which two servers reply.
+pub fn find_duplicated_slots(view: &ClusterView) -> SlotSet {
+    SlotSet::union_of(view.owners().filter(|owner| owner.duplicate.is_some()).map(|owner| &owner.slots))
+}
 
-    /// The number of slots that two servers claim, with different node ids or with the same one.
-    #[doc(hidden)]
-    pub fn count_contested_slots(&self) -> u32 {
-        self.coverage.conflicting.union(&self.find_duplicated_slots()).len()
-    }
+/// The number of slots that two servers claim, with different node ids or with the same one.
+pub fn count_contested_slots(view: &ClusterView) -> u32 {
+    view.coverage.conflicting.union(&find_duplicated_slots(view)).len()
+}
 
-    /// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
-    /// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
-    #[doc(hidden)]
-    pub fn find_owner_that_lacks(&self, slots: &SlotSet) -> Option<&Member> {
-        let mut found = Vec::new();
-        for owner in self.owners() {
-            let is_next_to = |(first, last): &(u16, u16)| {
-                [first.saturating_sub(1), last + 1].into_iter().any(|slot| owner.slots.contains(slot))
-            };
-            let largest = self.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
-            // Equal shares differ by one slot.
-            let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
-            found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
-        }
-        // A single slot between two owners fits both.
-        found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
+/// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
+/// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
+pub fn find_owner_that_lacks<'a>(view: &'a ClusterView, slots: &SlotSet) -> Option<&'a Member> {
+    let mut found = Vec::new();
+    for owner in view.owners() {
+        let is_next_to = |(first, last): &(u16, u16)| {
+            [first.saturating_sub(1), last + 1].into_iter().any(|slot| owner.slots.contains(slot))
+        };
+        let largest = view.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
+        // Equal shares differ by one slot.
+        let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
+        found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
     }
+    // A single slot between two owners fits both.
+    found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
 }

@@ -10,31 +10,11 @@ use crate::model::node_snapshot::Replication;
 /// Seconds without an acknowledgement after which one is missing. Replicas acknowledge once a second.
 const MIN_UNACKNOWLEDGED_SECONDS: u64 = 3;
 
-impl Replication {
-    /// The replicas of a primary that have just acknowledged data.
-    #[doc(hidden)]
-    pub fn count_acknowledging_replicas(&self) -> usize {
-        let lines = self.replicas.iter();
-        lines
-            .filter(|line| line.acked_offset > 0 && line.ack_age_seconds < MIN_UNACKNOWLEDGED_SECONDS)
-            .count()
-    }
-}
-
 impl ClusterView {
     /// Whether the link of a replica has been up for some seconds without any acknowledgement.
     #[doc(hidden)]
     pub fn has_never_acknowledged(&self, replica: &Member) -> bool {
         self.measure_unacknowledged_seconds(replica) >= Some(MIN_UNACKNOWLEDGED_SECONDS)
-    }
-
-    /// Whether a replica has also received data in that time, as it does with `SYNC`.
-    #[doc(hidden)]
-    pub fn has_fallen_back_to_sync(&self, replica: &Member) -> bool {
-        let silence = replica.link().and_then(|link| link.last_io_seconds);
-        let seconds = self.measure_unacknowledged_seconds(replica).zip(silence);
-        seconds
-            .is_some_and(|(seconds, silence)| seconds.saturating_sub(silence) >= MIN_UNACKNOWLEDGED_SECONDS)
     }
 
     /// The time since the sync of a replica whose link is up; 0 once it has acknowledged some data.
@@ -50,4 +30,17 @@ impl ClusterView {
         });
         seconds.min()
     }
+}
+
+/// The replicas of a primary that have just acknowledged data.
+pub fn count_acknowledging_replicas(replication: &Replication) -> usize {
+    let lines = replication.replicas.iter();
+    lines.filter(|line| line.acked_offset > 0 && line.ack_age_seconds < MIN_UNACKNOWLEDGED_SECONDS).count()
+}
+
+/// Whether a replica receives data and has never acknowledged any, as it does with `SYNC`.
+pub fn has_fallen_back_to_sync(view: &ClusterView, replica: &Member) -> bool {
+    let silence = replica.link().and_then(|link| link.last_io_seconds);
+    let seconds = view.measure_unacknowledged_seconds(replica).zip(silence);
+    seconds.is_some_and(|(seconds, silence)| seconds.saturating_sub(silence) >= MIN_UNACKNOWLEDGED_SECONDS)
 }

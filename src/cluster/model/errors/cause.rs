@@ -6,7 +6,6 @@ use std::io;
 use super::QueryError;
 
 /// Why a query failed, in as much detail as checks and advice need. Captures store these names, so they never change.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]

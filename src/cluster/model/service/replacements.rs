@@ -88,12 +88,6 @@ impl ServiceFacts {
         !self.service.refused_commands.is_empty()
     }
 
-    /// Whether a setting can be changed only in the configuration file.
-    #[doc(hidden)]
-    pub fn lacks_config_set(&self) -> bool {
-        !self.has_provider() && self.refuses("CONFIG SET")
-    }
-
     /// The actions whose commands the servers refuse, each with what to do instead.
     pub fn instructions(&self) -> impl Iterator<Item = (&'static str, Instruction)> {
         let refused =

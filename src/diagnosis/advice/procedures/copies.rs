@@ -8,7 +8,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role, situation};
 use rce_cluster::shard::Presence::Silent;
-use rce_cluster::shard::rank_replicas;
+use rce_cluster::shard::{count_extra_keys, rank_replicas};
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let (mut running, mut away, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
@@ -33,7 +33,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
 fn has_keys_of_other_slots(node: &Member, view: &ClusterView) -> bool {
     let primary = node.own_row().and_then(|row| row.primary);
     primary.is_some_and(|id| node.row_of(id).is_none_or(|row| row.slots.is_empty()))
-        || view.primary_of(node).is_some_and(|primary| primary.count_extra_keys_of(node) > 0)
+        || view.primary_of(node).is_some_and(|primary| count_extra_keys(primary, node) > 0)
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Finding {

@@ -6,7 +6,7 @@ use std::ops::Range;
 use itertools::Itertools;
 
 use super::Call;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, find_successor_in_pod};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::shard::Presence;
@@ -41,7 +41,7 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     Finding::default()
         .with_nodes(
             role::RENEWED,
-            nodes.into_iter().filter(|node| view.find_successor_in_pod(node).is_some()),
+            nodes.into_iter().filter(|node| find_successor_in_pod(view, node).is_some()),
         )
         .with_nodes("COPYING", copying)
         .with_words("OPTIONS", arguments.collect_vec())
@@ -51,7 +51,7 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
 /// The silent nodes that a smaller StatefulSet would lack, with the numbers of their pods: those after the last pod that exists.
 fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, Vec<&Member>)> {
     let is_missing = |node: &Member| {
-        view.find_presence(node) == Presence::Silent && view.find_successor_in_pod(node).is_none()
+        view.find_presence(node) == Presence::Silent && find_successor_in_pod(view, node).is_none()
     };
     let (mut sets, mut unnamed) = (BTreeMap::<StatefulSet<'_>, Vec<_>>::new(), Vec::new());
     for node in &view.members {
@@ -88,7 +88,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
 
 /// Whether the pod of a node has a new server, and a primary runs that this server can copy.
 pub(super) fn can_replace(call: &Call<'_>, node: &Member) -> bool {
-    call.view.find_successor_in_pod(node).is_some() && !call.find_running_primaries(node).is_empty()
+    find_successor_in_pod(call.view, node).is_some() && !call.find_running_primaries(node).is_empty()
 }
 
 /// If the shard of a node is not known, its pod goes to the primary with the fewest replicas.
@@ -96,7 +96,7 @@ pub(super) fn attach(call: &Call<'_>) -> Finding {
     let view = call.view;
     let (mut primaries, mut pods) = (Vec::<&Member>::new(), Vec::new());
     for node in call.nodes(0) {
-        let outside = view.find_successor_in_pod(node).filter(|id| view.member(*id).is_none());
+        let outside = find_successor_in_pod(view, node).filter(|id| view.member(*id).is_none());
         let Some(pod) = outside.and_then(|id| view.pod_of_server(id)) else { continue };
         let (pod, candidates) = (quote_for_shell(pod.name).into_owned(), call.find_running_primaries(node));
         let primary = candidates.into_iter().min_by_key(|primary| {

@@ -4,6 +4,7 @@ use super::Call;
 use crate::operations::topology::promote::Request;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::Presence::{Connected, CutOff};
 use rce_cluster::shard::{
     Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, find_root, rank_replicas,
@@ -176,8 +177,8 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
 
 /// Whether a replica is silent on the host or in the zone that the person gives up.
 fn is_in_dead_place(call: &Call<'_>, replica: &Member) -> bool {
-    let (view, host) = (call.view, call.view.find_host(replica));
-    let is_there = |node: &Member| host.is_some() && view.find_host(node) == host;
+    let (view, host) = (call.view, find_host(call.view, replica));
+    let is_there = |node: &Member| host.is_some() && find_host(view, node) == host;
     let is_dead_host = call.nodes(0).into_iter().any(is_there)
         && !view.members.iter().any(|node| node.is_up() && is_there(node));
     let is_in_group =

@@ -15,7 +15,7 @@ use super::outdated_addresses::find_outdated_addresses;
 use super::own_address::find_wrong_own_address;
 use super::wrong_address::{WrongAddress, find_wrong_address, has_connected_replica};
 use crate::checks::prelude::*;
-use rce_cluster::model::cluster_view::{DeadEnd, ENDPOINT_TYPE};
+use rce_cluster::model::cluster_view::{DeadEnd, ENDPOINT_TYPE, find_port_zero};
 use rce_cluster::model::impact::Impact;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -56,7 +56,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> {
-    let (peers, rows): (Vec<_>, Vec<_>) = context.view.find_port_zero(owner).into_iter().unzip();
+    let (peers, rows): (Vec<_>, Vec<_>) = find_port_zero(context.view, owner).into_iter().unzip();
     let announced = rows.first().filter(|_| !owner.is_failed)?.address.as_ref()?;
     let summary = format!(
         "Address lost: {} the clients of {} to {announced}. {} primary announces port 0, as it does with \

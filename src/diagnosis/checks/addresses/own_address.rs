@@ -8,7 +8,7 @@ use crate::checks::Note;
 use crate::checks::framework::remembered::has_old_address;
 use crate::checks::prelude::*;
 use rce_cluster::model::address::{Address, is_loopback};
-use rce_cluster::model::cluster_view::ENDPOINT_TYPE;
+use rce_cluster::model::cluster_view::{ENDPOINT_TYPE, has_containers};
 use rce_cluster::model::impact::Impact;
 
 /// The code of the note, and of the risk in the answer of `ok-to-stop`.
@@ -95,7 +95,7 @@ pub(crate) fn find_correcting_meeting<'a>(
     view: &'a ClusterView,
     member: &'a Member,
 ) -> Option<(&'a Member, &'a Address, u16)> {
-    describe_own_address(view, member).filter(|_| view.has_containers())?;
+    describe_own_address(view, member).filter(|_| has_containers(view))?;
     find_difference(view, member).map(|it| (it.peer, it.at_peer, it.row.bus_port))
 }
 

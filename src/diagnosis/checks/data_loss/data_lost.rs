@@ -13,7 +13,7 @@ use super::last_copies::find_primary_with_loss;
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use rce_cluster::shard::{Presence, is_most_lost, link_down_reason, rank_replicas};
+use rce_cluster::shard::{Presence, count_extra_keys, is_most_lost, link_down_reason, rank_replicas};
 use rce_trackers::data_loss::{DataLoss, LossCause, MovedLoss};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -179,7 +179,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
         let has_no_link =
             link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
-        let extra = context.view.primary_of(member).map_or(0, |primary| primary.count_extra_keys_of(member));
+        let extra = context.view.primary_of(member).map_or(0, |primary| count_extra_keys(primary, member));
         let may_have_them = match (member.keys(), last_key_loss(context, member.id)) {
             (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link || extra >= keys_before / 2),
             (None, Seen { value, .. }) => value.seen_at <= loss.held_until,

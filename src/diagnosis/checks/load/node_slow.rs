@@ -20,6 +20,7 @@ use crate::checks::failover::replicas_for_handover;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
 use crate::checks::slots::pages_for_stalls;
+use rce_cluster::model::cluster_view::measure_response;
 use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::formats::format_busy;
 use rce_cluster::model::node_snapshot::pings::Scope;
@@ -56,9 +57,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
-    context
-        .view
-        .measure_response(node.snapshot)
+    measure_response(context.view, node.snapshot)
         .is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
         && node
             .snapshot

@@ -2,6 +2,7 @@
 //! commands. Other checks see these consequences, and must lead to the open slots.
 
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::find_hidden_owners;
 
 /// If the imports of these nodes explain all of these slots, names that cause in a finding, and gives it the steps that finish the
 /// first of these migrations. The check needs the situation `import_hides_the_owner`.
@@ -11,7 +12,7 @@ pub(in crate::checks) fn explain_by_import(
     slots: &SlotSet,
     finding: Finding,
 ) -> Finding {
-    let hidden = nodes.iter().map(|node| context.view.find_hidden_owners(node)).collect_vec();
+    let hidden = nodes.iter().map(|node| find_hidden_owners(context.view, node)).collect_vec();
     let explained = SlotSet::from_slots(hidden.iter().flatten().map(|(slot, _)| *slot));
     let is_explained = !slots.is_empty() && slots.difference(&explained).is_empty();
     let first = nodes.iter().zip(&hidden).find_map(|(target, hidden)| Some((*target, *hidden.first()?)));

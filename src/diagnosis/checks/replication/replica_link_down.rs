@@ -15,6 +15,7 @@ use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::calls_old_address;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::finding::NodeGroup;
 use rce_cluster::model::formats::join_first;
@@ -146,7 +147,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
                 .with_nodes(role::RESCUED, rescued)
                 .with_nodes(role::UNSAVED, rescued)
         }
-        Some(primary) if context.view.calls_old_address(node.member, primary) => {
+        Some(primary) if calls_old_address(context.view, node.member, primary) => {
             finding.in_situation("primary_has_another_address")
         }
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),

@@ -19,6 +19,7 @@ use super::unacknowledged::find_sync_fallback;
 use crate::checks::framework::setting_change::with_changes;
 use crate::checks::framework::source::REPLICATION_OFFSETS;
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::has_fallen_back_to_sync;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replication_lag_critical",
@@ -46,7 +47,7 @@ fn evaluate_replica(
             CheckState::from_findings(find_critical_lag(context, &replica))
         }
         (_, None) => Clear,
-        (None, _) if context.view.has_fallen_back_to_sync(member) => {
+        (None, _) if has_fallen_back_to_sync(context.view, member) => {
             CheckState::from_findings(find_sync_fallback(context, member))
         }
         (_, Some(_)) => {

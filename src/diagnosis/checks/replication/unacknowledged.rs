@@ -2,6 +2,7 @@
 //! lag. The counters of the primary show whether it has refused a command of replication.
 
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::has_fallen_back_to_sync;
 use rce_cluster::model::node_snapshot::command_counts::CallField;
 
 /// Bytes of the ping that a primary adds to its replication stream.
@@ -42,7 +43,7 @@ fn build_finding(
 /// The finding for a replica that receives writes and acknowledges none.
 pub(super) fn find_sync_fallback(context: &Context<'_>, replica: &Member) -> Option<Finding> {
     let primary =
-        context.view.primary_of(replica).filter(|_| context.view.has_fallen_back_to_sync(replica))?;
+        context.view.primary_of(replica).filter(|_| has_fallen_back_to_sync(context.view, replica))?;
     let state = format!("receives writes from {primary} and acknowledges none");
     let ending = "Its lag is not known, and a handover to it fails. If the link breaks, the replica needs a full sync.";
     Some(build_finding(replica, primary, [&state, ending], "psync_refused").with_fluctuation(Gauge))

@@ -20,6 +20,7 @@ use super::refusal_rates::{list_paged_refusals, rate_of_refusals};
 use crate::checks::data_loss::find_replicas_that_cannot_save;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::find_hidden_owners;
 use rce_trackers::requests::ErrorLevel;
 
 pub static CHECK: Check = check! {
@@ -107,7 +108,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates);
     match refused[..] {
-        [("CLUSTERDOWN", ..), ..] if !context.view.find_hidden_owners(node.member).is_empty() => {
+        [("CLUSTERDOWN", ..), ..] if !find_hidden_owners(context.view, node.member).is_empty() => {
             explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)
                 .into()
         }

@@ -10,6 +10,7 @@ use super::node_service::{Service, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::impact::{find_rate_before_fault, measure_impact};
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::find_duplicated_slots;
 use rce_cluster::model::impact::{Effect, Impact};
 use rce_trackers::requests::divide;
 
@@ -26,7 +27,7 @@ impl Context<'_> {
         let failing = uncovered.union(&join_slots(&owners, Service::Down));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
         let conflicting =
-            SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&self.view.find_duplicated_slots());
+            SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&find_duplicated_slots(self.view));
         if failing.is_empty() && self.find_no_majority().is_some() {
             return None;
         }

@@ -9,7 +9,7 @@ use super::meet::Server;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying, list_nodes};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, find_owner_that_lacks};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
@@ -175,7 +175,7 @@ fn choose_heir(
     let refusal = match (request.to, &showing[..]) {
         (Some(id), []) => return Ok(id),
         (None, [only]) => return Ok(only.id),
-        (None, []) => match view.find_owner_that_lacks(slots) {
+        (None, []) => match find_owner_that_lacks(view, slots) {
             Some(owner) => return Ok(owner.id),
             None => {
                 "No primary that replies has keys in these slots. Name their new owner with --to.".to_owned()

@@ -7,7 +7,7 @@ use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
 use crate::operations::room::Overflow;
 use rce_cluster::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, find_hidden_owners};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::{MemoryUse, Presence, has_orphans_from_file, is_serving};
@@ -53,7 +53,7 @@ fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> 
 
 /// Whether a node serves again as soon as it learns who owns the slots that it imports.
 fn lacks_only_hidden_owners(view: &ClusterView, node: &Member) -> bool {
-    let hidden = SlotSet::from_slots(view.find_hidden_owners(node).into_iter().map(|(slot, _)| slot));
+    let hidden = SlotSet::from_slots(find_hidden_owners(view, node).into_iter().map(|(slot, _)| slot));
     !hidden.is_empty()
         && node.find_slots_without_live_owner().difference(&hidden).is_empty()
         && view.find_presence(node) == Presence::Connected
@@ -100,7 +100,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     }
     // With the id of the target, this command would make the owner delete its keys.
     for node in [target, owner] {
-        for (slot, hidden) in view.find_hidden_owners(node) {
+        for (slot, hidden) in find_hidden_owners(view, node) {
             commands.extend(write_setslot(node, slot, &format!("NODE {}", hidden.id)));
         }
     }

@@ -6,7 +6,7 @@ use super::plan::{Decision, NodeCommand, Plan, Stop, list_nodes};
 use super::requirements::list_connected;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_nodes::{NodeId, NodeRow};
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::{ClusterView, Member, calls_old_address};
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::{find_key_shortage, find_winner};
@@ -100,7 +100,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
         if find_named(replica).is_some_and(|server| server.has_changed_since(replica, primary.id)) {
             undecided = Some(replica);
         }
-        let is_behind = view.calls_old_address(replica, primary);
+        let is_behind = calls_old_address(view, replica, primary);
         let is_joined = !unmet.is_empty() && find_named(replica).or(find_named(primary)).is_some();
         if (is_behind || is_joined) && find_key_shortage(primary, replica).is_some() && !primary.has_hold() {
             return Err(Stop::Refuse(format!(

@@ -47,7 +47,6 @@ impl<T> Plan<T> {
     }
 
     /// What the person reads, with at most `limit` different commands.
-    #[doc(hidden)]
     pub fn announce(&self, limit: usize) -> Announcement {
         let mut announcement = Announcement::new(&self.summary);
         for command in &self.commands {

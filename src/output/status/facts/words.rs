@@ -14,7 +14,7 @@ pub(in crate::status) fn describe_goal(plan: &MovePlan) -> String {
 }
 
 pub(in crate::status) fn describe_assumption(measure: Measure) -> String {
-    format!("assumes an even load ({}) and promises no result", measure.assumption())
+    format!("assumes an even load ({}) and promises no result", describe_even_load(measure))
 }
 
 pub(in crate::status) fn describe_skip_reason(reason: SkipReason) -> &'static str {
@@ -28,5 +28,14 @@ pub(in crate::status) fn describe_skip_reason(reason: SkipReason) -> &'static st
         SkipReason::Repeated => {
             "not judged: the text has this reply of the same node again; check these lines alone to judge them"
         }
+    }
+}
+
+/// What a plan assumes where this is not measured per slot, as part of a sentence.
+fn describe_even_load(measure: Measure) -> &'static str {
+    match measure {
+        Measure::Memory => "all keys of a node have the same size",
+        Measure::Keys => "all slots of a node have the same number of keys",
+        Measure::Slots | Measure::Commands => "all slots of a node get the same number of commands",
     }
 }

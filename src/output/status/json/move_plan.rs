@@ -21,7 +21,7 @@ pub fn render_json(cluster: &str, plan: &MovePlan) -> Json {
             "commands": commands,
         })
     });
-    let (assumed, doubt) = (plan.assumed_goal(), plan.find_doubt());
+    let (assumed, doubt) = (plan.assumed_goal(), find_doubt(plan));
     json!({
         "version": 1,
         "cluster": cluster,
@@ -61,4 +61,11 @@ fn move_to_json(plan: &MovePlan, slot_move: &Move) -> Json {
         "slots": slot_move.slots.to_string(),
         "load": load_to_json(&slot_move.load),
     })
+}
+
+/// Why the plan cannot promise its goal; `None` if it can.
+fn find_doubt(plan: &MovePlan) -> Option<String> {
+    let assumed = plan.assumed_goal().filter(|_| !plan.batches.is_empty());
+    let doubt = assumed.map(|measure| format!("there is no measurement of {} per slot", measure.as_str()));
+    plan.obstacle.clone().or(doubt)
 }

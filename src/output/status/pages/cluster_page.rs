@@ -11,6 +11,7 @@ use crate::status::facts::shards::group_by_shard;
 use crate::status::facts::text::format_covered_slots;
 use crate::status::facts::{check_results, impact, open_migrations};
 use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::count_contested_slots;
 use rce_cluster::model::formats::format_seconds;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::service::SELF_HOSTED;
@@ -124,7 +125,7 @@ fn render_key_figures(result: &PollResult) -> Markup {
         dl.facts {
             (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))
             (render_key_figure("slots covered", format_covered_slots(result).as_deref().unwrap_or("unknown"), coverage.count_uncovered() > 0))
-            @let contested = view.count_contested_slots();
+            @let contested = count_contested_slots(view);
             (render_key_figure("slot conflicts", &contested.to_string(), contested > 0))
             (render_key_figure("slots migrating", &migrating.to_string(), false))
             (render_key_figure("network partitions", &partitions, view.partitions.len() != 1))

@@ -13,7 +13,7 @@ use crate::status::facts::impact::{find_own_impact, format_impact};
 use crate::status::facts::verdict::Verdict;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::{EvidenceValue, Finding, Severity};
+use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
 use rce_cluster::model::operator::Operator;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::{Now, WallTime};
@@ -157,7 +157,7 @@ impl Section<'_> {
                 }
                 @if position < DETAILED_FINDINGS {
                     (self.render_steps(check_result, n))
-                    @if finding.shown_evidence().next().is_some() {
+                    @if list_shown_evidence(finding).next().is_some() {
                         details #{ "evidence-" (check_result.check.code) "-" (n) } {
                             summary { "Evidence" }
                             (render_evidence(finding))
@@ -241,7 +241,7 @@ pub(super) fn render_commands(commands: &[String], operator: &Operator) -> Marku
 
 /// Renders the evidence of a finding.
 pub(super) fn render_evidence(finding: &Finding) -> Markup {
-    html! { dl { @for (name, entry) in finding.shown_evidence() { dt { (name) } dd { (render_value(entry)) } } } }
+    html! { dl { @for (name, entry) in list_shown_evidence(finding) { dt { (name) } dd { (render_value(entry)) } } } }
 }
 
 fn render_value(evidence: &EvidenceValue) -> Markup {

@@ -16,9 +16,8 @@ use crate::status::facts::{impact, open_migrations};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::control_characters::replace_control_characters;
-use rce_cluster::model::finding::{EvidenceValue, Finding, Severity};
-use rce_cluster::model::formats::format_seconds;
-use rce_cluster::model::formats::join_first;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
+use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::advice::{self, MarkedStep, Reader, ShellCommand};
 use rce_diagnosis::checks::{CheckResult, Note};
@@ -166,10 +165,10 @@ fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
     group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
 }
 
-/// Returns a summary without the node of its finding, and the label of that node; empty unless it concerns exactly one.
+/// Returns a summary without the first node of its subject, and the label of that node. A shard stands in for missing nodes.
 fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
-    let [node] = &finding.subject.nodes[..] else { return (finding.summary.clone(), "") };
-    let node = &**node;
+    let subject = &finding.subject;
+    let node = subject.nodes.first().or(subject.shard.as_ref()).map_or("", |label| label);
     let name = view.member_by_label(node).and_then(|member| view.write_remark(member, ""));
     let summary = finding.summary.replace(node, "");
     (name.map_or_else(|| summary.clone(), |name| summary.replacen(&format!(" ({name}"), " (", 1)), node)
@@ -226,7 +225,7 @@ fn write_findings(
     if finding.carries_group {
         write_parts(out, finding, result)?;
     }
-    if finding.shown_evidence().next().is_some() {
+    if list_shown_evidence(finding).next().is_some() {
         writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
         write_evidence(out, finding)?;
     }
@@ -280,7 +279,7 @@ fn write_steps(
 
 /// Writes the evidence of a finding, one value per line, without the empty ones.
 pub(super) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::Result {
-    let evidence: Vec<_> = finding.shown_evidence().collect();
+    let evidence: Vec<_> = list_shown_evidence(finding).collect();
     let width = evidence.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     for (name, value) in evidence {
         match value {

@@ -17,7 +17,7 @@ pub fn render_plain_text(markdown: &str, width: usize) -> String {
             Event::Text(part) => text += &part,
             Event::Code(code) => text += &code.replace(' ', FIXED_SPACE),
             Event::SoftBreak => text.push(' '),
-            // The documents have no other HTML than `<br>`.
+            // Within a line, the documents have no other HTML than `<br>`.
             Event::InlineHtml(_) | Event::HardBreak => text.push('\n'),
             Event::Start(Tag::Item) => bullet = "- ",
             Event::End(TagEnd::Link | TagEnd::Emphasis | TagEnd::Strong) => {}

@@ -91,7 +91,7 @@ fn write_table(out: &mut String, plan: &MovePlan) -> std::fmt::Result {
     for (index, (before, after)) in plan.before.iter().zip(&plan.after).enumerate() {
         let cells = Measure::ALL.map(|measure| {
             let [before, after] = [before, after].map(|node| format_load(measure, &node.total()));
-            format!("{before} -> {}", if plan.knows_result(index, measure) { &after } else { UNKNOWN })
+            format!("{before} -> {}", if knows_result(plan, index, measure) { &after } else { UNKNOWN })
         });
         rows.push([before.label.to_string()].into_iter().chain(cells).collect());
     }
@@ -116,4 +116,10 @@ fn format_load(measure: Measure, load: &Load) -> String {
         Measure::Memory => format_bytes(load.bytes.round() as u64),
         measure => format!("{:.0}", load.get(measure)),
     }
+}
+
+/// Whether the load of a node after the plan is known. It is if none of the node's slots changes.
+fn knows_result(plan: &MovePlan, node: usize, measure: Measure) -> bool {
+    let mut moves = plan.batches.iter().flatten();
+    !plan.unmeasured.contains(&measure) || moves.all(|it| it.source != node && it.target != node)
 }

@@ -12,6 +12,7 @@ use crate::checks::impact::{
 };
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::find_hidden_owners;
 use rce_cluster::model::impact::Effect;
 
 /// Why a primary reports `cluster_state:fail`, as far as its replies show.
@@ -125,7 +126,7 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     let duration = wait.map(|seconds| format!(", in {}", format_seconds(seconds))).unwrap_or_default();
     let mut promotable: Vec<&Member> = Vec::new();
     // A promoted replica does not know that it imports slots, so clients would not find the keys that have moved.
-    for primary in refusing.iter().filter(|primary| context.view.find_hidden_owners(primary).is_empty()) {
+    for primary in refusing.iter().filter(|primary| find_hidden_owners(context.view, primary).is_empty()) {
         let replicas = group_candidates(context, primary).with_keys;
         promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
     }

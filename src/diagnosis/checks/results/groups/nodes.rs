@@ -4,6 +4,7 @@ use crate::checks::framework::remembered::{last_keys, last_zone, observed_second
 use crate::checks::node_states::seconds_since_pong_to;
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::{find_winner, is_claimant};
 
 /// Seconds between two failures that always count as the same moment.
@@ -89,7 +90,7 @@ pub(super) fn measure_spread(context: &Context<'_>, away: &AwayNodes<'_>) -> f64
 /// The zones or else the hosts of the nodes, such as `zone b`, and their number. `None` if another node there still replies.
 pub(super) fn name_places<'a>(context: &Context<'a>, away: &AwayNodes<'a>) -> Option<(String, usize)> {
     name_places_by(away, "zone", |node| last_zone(context, node))
-        .or_else(|| name_places_by(away, "host", |node| context.view.find_host(node)))
+        .or_else(|| name_places_by(away, "host", |node| find_host(context.view, node)))
 }
 
 fn name_places_by<'a>(

@@ -5,6 +5,7 @@ use crate::checks::data_loss::slots_to_give_back;
 use crate::checks::failover::{Candidates, group_candidates};
 use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_view::find_owner_that_lacks;
 use rce_cluster::shard::{Presence, failover_candidates, rank_replicas};
 
 /// The finding for all unassigned slots.
@@ -53,7 +54,7 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
             finding.with_nodes(role::PRIMARY, smallest).in_situation("servers_hide_their_keys")
         }
         None => {
-            let neighbour = context.view.find_owner_that_lacks(slots).filter(|_| former.is_empty());
+            let neighbour = find_owner_that_lacks(context.view, slots).filter(|_| former.is_empty());
             let finding = finding.with_nodes(role::PRIMARY, smallest.filter(|_| neighbour.is_none()));
             finding.with_nodes("NEIGHBOUR", neighbour).in_situation("no_node_has_keys")
         }
