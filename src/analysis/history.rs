@@ -29,8 +29,7 @@ use rce_trackers::membership::IdsByCluster;
 use rce_trackers::previous_poll::PreviousPoll;
 use rce_trackers::{HistorySummary, Trackers};
 
-pub use state_file::StateIdentity;
-pub use state_file::{SavedState, StateError};
+pub use state_file::{SavedState, StateError, StateIdentity};
 
 /// What the exporter remembers of one cluster from poll to poll.
 #[derive(Clone, Debug, Default)]

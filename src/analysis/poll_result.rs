@@ -26,9 +26,8 @@ use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::model::time::{MonotonicTime, OwnPause, WallClock};
 use rce_cluster::parse::{self, ParseCache};
-use rce_diagnosis::checks::Note;
 use rce_diagnosis::checks::failover::count_survived_failures;
-use rce_diagnosis::checks::{self, CheckResult, CheckSettings, Context};
+use rce_diagnosis::checks::{self, CheckResult, CheckSettings, Context, Note};
 use rce_trackers::HistorySummary;
 pub use released::{OtherClusterIds, run_checks, view_from_replies};
 

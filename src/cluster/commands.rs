@@ -12,8 +12,7 @@ mod reply_format;
 pub use command_id::CommandId;
 use queried_settings::CONFIG_GET;
 pub use queried_settings::QUERIED_SETTINGS;
-pub use replies::ClassifiedReplies;
-pub use replies::{CommandReply, Replies};
+pub use replies::{ClassifiedReplies, CommandReply, Replies};
 pub use reply_format::ReplyFormat;
 
 /// What the permission for CONFIG GET allows besides. No ACL rule limits it to some settings.

@@ -30,8 +30,7 @@ pub use command_lines::{Reader, write_planned_repair};
 pub use effects::{EffectKind, StepEffect};
 pub use procedures::to_anchor;
 pub use runbooks::{write_procedures, write_runbook};
-pub use step::is_caution;
-pub use step::{ShellCommand, Step};
+pub use step::{ShellCommand, Step, is_caution};
 pub use {
     procedures::PROCEDURES_PAGE,
     step::{LastResort, MarkedStep},

@@ -32,8 +32,9 @@ pub use framework::note::Note;
 pub use framework::paste_use::{Clearing, ClusterStateUse, Reads};
 pub(crate) use framework::prelude;
 pub use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
-pub use framework::row::{AlertRules, ExtraQuery, POLL_JITTER, Symptom};
-pub use framework::row::{Check, CheckSettings, RequiredReplies};
+pub use framework::row::{
+    AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, RequiredReplies, Symptom,
+};
 pub use framework::source::Source;
 pub use memory::compute_fragmentation_limit;
 pub use reachability::compute_gossip_limit;

@@ -13,15 +13,13 @@ mod receivers;
 use std::time::Duration;
 
 pub use alert_rules::{alert_name, health_rules};
-pub use alertmanager_config::alertmanager_example;
-pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager};
+pub use alertmanager_config::{TEMPLATES_FILE, alertmanager_example, configure_alertmanager};
 pub use annotations::add_dashboard_links;
 pub use check_table::{insert_configured_values, list_default_cells, write_check_tables};
 pub use dashboards::generate_dashboards;
 pub use notification_templates::notification_templates;
 pub use operator_config::operator_config;
-pub use receivers::ReceiverChoice;
-pub use receivers::{EMAIL, OPSGENIE, Receivers};
+pub use receivers::{EMAIL, OPSGENIE, ReceiverChoice, Receivers};
 
 use rce_cluster::commands::{COMMANDS, CommandId};
 

@@ -22,11 +22,9 @@ mod replication;
 mod series_set;
 mod stats;
 
-pub use collector::Scrape;
-pub use collector::{ClusterCollector, encode};
+pub use collector::{ClusterCollector, Scrape, encode};
 pub use exposition_format::ExpositionFormat;
-pub use family::{FamilyName, encode_sample};
-pub use family::{MetricKind, SampleValue};
+pub use family::{FamilyName, MetricKind, SampleValue, encode_sample};
 pub use series_set::SeriesSet;
 
 use rce_analysis::poll_result::PollResult;

@@ -10,11 +10,10 @@ mod anonymise;
 mod key_count;
 mod meta;
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
 use crate::bounded_read::{self, MIB};
 pub use anonymise::Anonymiser;

@@ -41,7 +41,9 @@ use std::time::Duration;
 use serde::Deserialize;
 
 pub use annotated::{EXAMPLE, render_annotated};
-pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake, trim_line};
+pub use credentials::{
+    Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake, strip_newline, trim_line,
+};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 use rce_cluster::model::address::{Address, Target};
@@ -54,8 +56,6 @@ pub use redis_exporter::convert_redis_exporter;
 pub use selection::load_selected;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
-
-pub use credentials::strip_newline;
 
 /// Reads and validates the configuration. To reload is to call it again with the same sources.
 ///

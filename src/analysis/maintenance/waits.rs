@@ -2,8 +2,7 @@
 //! their form must stay.
 
 use rce_cluster::model::cluster_view::Member;
-use rce_diagnosis::checks::Context;
-use rce_diagnosis::checks::format_redis_cli;
+use rce_diagnosis::checks::{Context, format_redis_cli};
 
 /// A command that repeats a test until it succeeds. In the test, `"$@"` stands for `redis-cli` with the address of the node.
 /// The test must not contain a single quote.

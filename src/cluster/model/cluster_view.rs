@@ -39,14 +39,12 @@ use super::service::ServiceFacts;
 use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
 use tls_options::TlsOptions;
 
-pub use build::build_pasted_view;
-pub use build::build_view;
+pub use build::{build_pasted_view, build_view};
 pub use endpoints::{DeadEnd, ENDPOINT_TYPE, find_port_zero, find_replication_address};
 pub use failed_seeds::explain_missing_cluster;
 pub use host_names::{HostName, can_have_name, find_pod, find_successor_in_pod, has_containers};
 pub use member::Member;
-pub use membership::is_same_cluster;
-pub use membership::{ClusterSeeds, NonMember, SeedAddress};
+pub use membership::{ClusterSeeds, NonMember, SeedAddress, is_same_cluster};
 pub use migrations::find_hidden_owners;
 pub use response_times::measure_response;
 pub use service_signs::{OutageReason, ServiceSigns, are_all_silent, has_kept_running};

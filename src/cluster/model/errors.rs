@@ -5,8 +5,7 @@ mod cause;
 mod error_replies;
 pub mod released_texts;
 
-pub use cause::ClassifiedError;
-pub use cause::ErrorCause;
+pub use cause::{ClassifiedError, ErrorCause};
 pub use error_replies::find_denied_user;
 
 /// Why a query of one node failed. The text is for people, [`QueryError::kind`] for programs.

@@ -23,8 +23,7 @@ use super::time::MonotonicTime;
 
 pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
-pub use change::Change;
-pub use change::{CHANGED_AT_SAME_TIME, ChangeUnit};
+pub use change::{CHANGED_AT_SAME_TIME, Change, ChangeUnit};
 pub use evidence::EvidenceValue;
 pub use fluctuation::Fluctuation;
 pub use group::NodeGroup;

@@ -18,6 +18,5 @@ pub use promotion::find_lag;
 pub(super) use promotion::{
     Candidates, describe_incompatible_versions, group_candidates, has_missed_writes, replicas_for_handover,
 };
-pub use redundancy::Redundancy;
-pub use redundancy::{DOMAINS, count_survived_failures};
+pub use redundancy::{DOMAINS, Redundancy, count_survived_failures};
 pub use too_few_primaries::find_too_few_voters;

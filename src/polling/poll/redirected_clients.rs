@@ -16,8 +16,7 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::parse::blocked_clients::ListFailure;
 use rce_cluster::parse::client_list::RedirectedClients;
 use rce_cluster::parse::parse_redirected_clients;
-use rce_diagnosis::checks::ExtraQuery;
-use rce_diagnosis::checks::Note;
+use rce_diagnosis::checks::{ExtraQuery, Note};
 use rce_trackers::counter_rates::Counter;
 use rce_trackers::failover::{ClientListResult, MIN_REDIRECTS};
 

@@ -4,8 +4,7 @@ use super::{Move, MovePlan};
 use crate::maintenance::waits::{scale_by_memory, write_wait};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::checks::Context;
-use rce_diagnosis::checks::{format_redis_cli, format_redis_cli_cluster};
+use rce_diagnosis::checks::{Context, format_redis_cli, format_redis_cli_cluster};
 
 /// Time in which the slots of a source without data must have moved.
 const MOVE_SECONDS: u64 = 3600;

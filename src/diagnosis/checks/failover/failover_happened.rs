@@ -7,8 +7,7 @@
 use std::time::Duration;
 
 use crate::checks::framework::remembered::{find_stall_since, work_before_silence};
-use crate::checks::node_states::describe_work;
-use crate::checks::node_states::{Restarts, list_restarts};
+use crate::checks::node_states::{Restarts, describe_work, list_restarts};
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::event_log::stall::Stall;

@@ -7,10 +7,9 @@
 use std::sync::Arc;
 
 use crate::checks::prelude::*;
-use rce_cluster::shard::Votes;
 use rce_cluster::shard::{
-    Promotion, PromotionBlocker, check_promotion, is_missed_by_primary, link_down_reason, replicas_in_sync,
-    replicas_of,
+    Promotion, PromotionBlocker, Votes, check_promotion, is_missed_by_primary, link_down_reason,
+    replicas_in_sync, replicas_of,
 };
 
 /// The kinds of places that fail as a whole: values of the label `domain`.

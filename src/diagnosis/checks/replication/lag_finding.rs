@@ -2,8 +2,7 @@
 
 use super::lag_causes::{LagCause, explain_lag, have_writes_risen};
 use super::lagging_replica::LaggingReplica;
-use crate::checks::load::with_roles_for_load;
-use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
+use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_roles_for_load, with_slow_clients};
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_byte_rate;
 

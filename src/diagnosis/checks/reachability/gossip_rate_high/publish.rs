@@ -7,9 +7,8 @@
 //! The note `publish_loads_bus` appears if all nodes together send more than 1 % of the limit in bytes, or more messages than
 //! `gossip_messages_per_second`.
 
-use crate::checks::Note;
-use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
+use crate::checks::{Note, format_redis_cli};
 use rce_cluster::model::formats::{format_byte_rate, format_number};
 use rce_cluster::model::server_version::Feature;
 use rce_trackers::bus_counters::BusCounter;

@@ -1,8 +1,7 @@
 //! Primaries that have paused writes. Valkey 8.1 and later report that; for other servers see `trackers::requests`.
 
-use crate::checks::Note;
-use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
+use crate::checks::{Note, format_redis_cli};
 
 /// One finding for each owner of slots with paused writes.
 pub(super) fn find_paused_owners(context: &Context<'_>) -> Vec<Finding> {
