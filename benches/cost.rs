@@ -2,7 +2,8 @@
 //! exporter runs as a process next to a real cluster of three primaries and three replicas on loopback.
 //!
 //! `cargo bench --bench cost` takes four minutes. `cargo bench --bench cost -- --short` takes seconds and only shows that
-//! the measurement works. No result counts as a failure.
+//! the measurement works. No result counts as a failure. `-- --defaults` compares the default settings at 30 nodes with the
+//! minimal client.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(
@@ -29,7 +30,7 @@ mod measure {
 #[path = "cost/minimal_client.rs"]
 mod minimal_client;
 
-use std::thread::sleep;
+use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
 use minimal_client::MinimalClient;
@@ -58,6 +59,9 @@ fn main() {
     let program = server();
     if !available(&program) {
         return;
+    }
+    if std::env::args().any(|argument| argument == "--defaults") {
+        return measure_defaults();
     }
     let (window, requests) =
         if short { (Duration::from_secs(2), 100) } else { (Duration::from_secs(30), 3000) };
@@ -91,6 +95,23 @@ fn main() {
     print_line("peak RSS", end.peak_mb, "MB");
     drop(exporter);
     compare_with_minimal_clients(&clusters, cluster.nodes(), window / 3, if short { 1 } else { ROUNDS });
+}
+
+/// Compares one interval of the exporter, without a scrape, with that of the minimal client in the same two minutes.
+fn measure_defaults() {
+    let (cluster, window) = (Cluster::of(15, 1).node_timeout_ms(15_000).boot(), Duration::from_secs(120));
+    let mut exporter =
+        exporter::start(&[("default".to_owned(), cluster.primary(0).to_owned())], Pace::DEFAULT);
+    // By then it has counted the keys, and read the bus links of all nodes.
+    sleep(Duration::from_secs(77));
+    let nodes = cluster.nodes().to_vec();
+    let minimal = spawn(move || {
+        MinimalClient::Sockets.cost(&nodes, Pace::DEFAULT.interval, window) * nodes.len() as f64
+    });
+    let own = measure_polls(&mut exporter, window);
+    println!("CPU per interval, {} nodes", cluster.nodes().len());
+    print_line("exporter", own.cpu / own.polls * 1e3, "ms");
+    print_line("minimal client, system calls", minimal.join().unwrap() * 1e3, "ms");
 }
 
 /// Compares the CPU time of a poll with that of minimal clients, which send the same commands and ignore the replies.

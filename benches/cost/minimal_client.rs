@@ -91,10 +91,11 @@ fn report_poll() -> bool {
 /// The commands that the exporter sends to every node in every poll.
 fn commands() -> redis::Pipeline {
     let mut commands = redis::pipe();
-    for command_id in COMMANDS.iter().filter(|command_id| {
-        command_id.frequency == Frequency::EveryPoll && command_id.need == Need::Required
-    }) {
-        let (name, words) = command_id.args.split_first().expect("a command");
+    for command in COMMANDS
+        .iter()
+        .filter(|command| command.frequency == Frequency::EveryPoll && command.need == Need::Required)
+    {
+        let (name, words) = command.args.split_first().expect("a command");
         words.iter().fold(commands.cmd(name), redis::Pipeline::arg);
     }
     commands.cmd("PING").arg(END_MARK);

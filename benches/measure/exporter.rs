@@ -17,6 +17,15 @@ pub(crate) struct Pace {
     pub(crate) slow_interval: Duration,
 }
 
+impl Pace {
+    /// The defaults of the exporter.
+    pub(crate) const DEFAULT: Self = Self {
+        interval: Duration::from_secs(5),
+        timeout: Duration::from_secs(2),
+        slow_interval: Duration::from_secs(30),
+    };
+}
+
 /// The path of the measured program: that in `RCE_PROGRAM`, else the one that Cargo has built.
 pub(crate) fn program() -> String {
     std::env::var("RCE_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_redis-cluster-exporter").to_owned())

@@ -9,12 +9,8 @@ use crate::measure::daemon::{Client, Daemon, Form, Page, quantile, sample, serie
 use crate::measure::exporter::{self, Pace};
 use crate::measure::servers::{Servers, Spent};
 
-/// The default settings of this exporter, so that a pass has all PINGs between two polls. It is scraped as often as it polls.
-const PACE: Pace = Pace {
-    interval: Duration::from_secs(5),
-    timeout: Duration::from_secs(2),
-    slow_interval: Duration::from_secs(30),
-};
+/// A pass has all PINGs between two polls. The exporter is scraped as often as it polls.
+const PACE: Pace = Pace::DEFAULT;
 /// How often all nodes are scraped at once.
 const BURSTS: usize = 3;
 
