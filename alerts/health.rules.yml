@@ -518,7 +518,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="eviction_pressure"} is 1 when a primary evicts keys, and the hit rate of its
       # shard has fallen by at least 5 percentage points. The hit rate is the share of reads that find their key, on the primary and
-      # on its replicas.
+      # on its replicas. A fall of less than 10 points counts only if it causes a quarter more misses.
       # In a mass eviction, a primary evicts a quarter of its keys within two minutes. The finding then stays until the hit rate is
       # back, even if the evictions end. After six hours, the lower hit rate counts as usual.
       # Default limits: none to configure.
