@@ -10,10 +10,12 @@
 use super::flagged_by::find_flagging_peers;
 use crate::checks::addresses::{InternalAddresses, find_wrong_address};
 use crate::checks::connections::{ConnectFailure, find_failed_probes, is_at_connection_limit};
+use crate::checks::impact::measure_impact;
 use crate::checks::membership::is_forgotten_by_most;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::impact::Effect;
 
 /// The situation in which new connections to most nodes fail because of a password or a certificate.
 const CREDENTIALS_OUTDATED: &str = "credentials_outdated";
@@ -82,7 +84,11 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let not_flagging = count_not_flagging(context, member);
     let flagged = find_flagging_peers(context, member.id, FailureFlag::Pfail).count;
     let flagging = format_count_with(flagged, "peer flags", "peers flag");
+    let signs = context.view.find_signs(member);
     let peers = match (not_flagging, flagged) {
+        (1.., 0) if signs.has_ended => {
+            "its peers have lost their links to it, but none flags it yet".to_owned()
+        }
         (alive, 0) => format!("{} it alive", format_count_with(alive, "peer sees", "peers see")),
         (0, _) => format!("{flagging} it as PFAIL or FAIL, but no majority does"),
         (alive, _) => {
@@ -91,7 +97,11 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     };
     let cause = member.error_cause().or(member.announced_address_cause);
     let summary = format!("No reply from {member}: {error}; {peers}.{}", describe_last_work(context, member));
-    let finding = build_finding(context, member, summary, error, cause);
+    let mut finding = build_finding(context, member, summary, error, cause);
+    // Until its peers flag it, no other finding names these slots. That takes as long as the node timeout.
+    if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
+        finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
+    }
     Some(match wrong_address {
         Some(wrong_address) => wrong_address.describe(finding),
         None if cause.is_some_and(ErrorCause::is_missing_reply) => finding.in_situation(NO_REPLY),
