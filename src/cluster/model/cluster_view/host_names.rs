@@ -169,7 +169,7 @@ pub fn can_have_name(view: &ClusterView, id: NodeId) -> bool {
     view.member(id).is_some() || view.list_empty_servers().any(|server| server.id == id)
 }
 
-/// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return by itself. A
+/// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return without a repair. A
 /// pod in which several servers run proves nothing, so the port must be the same.
 pub fn find_successor_in_pod(view: &ClusterView, member: &Member) -> Option<NodeId> {
     let pod = view.pod_of(member).filter(|_| !view.is_running(member))?;

@@ -15,7 +15,7 @@ pub(super) const USUAL_SECONDS: f32 = 600.0;
 
 /// How much lower the hit rate must be than before.
 const MIN_DECREASE: f32 = 0.05;
-/// The database behind a cache feels the misses. So they must also grow by this share, unless the decrease is a large one.
+/// Each miss is a read of the database behind the cache. So misses must also grow by this share, unless the decrease is a large one.
 const MIN_MISS_GROWTH: f32 = 0.25;
 const LARGE_DECREASE: f32 = 0.1;
 /// Share of the time in which it must have been lower. One bad minute can spoil the average of many.
