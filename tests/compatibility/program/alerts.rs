@@ -122,7 +122,7 @@ fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
 
 pub(super) fn write(directory: &Path) {
     fs::write(directory.join("alerts.txt"), alerts()).unwrap();
-    for file in RULES.into_iter().chain(["notifications.tmpl"]) {
+    for file in RULES.into_iter().chain(["notifications.tmpl", "alertmanager.example.yml"]) {
         fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts").join(file), directory.join(file))
             .unwrap();
     }

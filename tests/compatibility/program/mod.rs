@@ -7,6 +7,7 @@
 //!
 //! | file | content |
 //! |---|---|
+//! | `alertmanager.example.yml` | the routes and inhibition rules, since 0.9.0 |
 //! | `alerts.txt` | the alert of each check, with its labels |
 //! | `capture/` | replies of a broken cluster, as the command `capture` writes them |
 //! | `commands.json` | command lines with their exit codes and JSON reports |
