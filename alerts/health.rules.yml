@@ -59,6 +59,9 @@ groups:
           first_step: >-
             {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
             $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `first_step` }}{{ end }}
+          worst: >-
+            {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+            $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `worst` }}{{ end }}
           # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
           description: >-
             {{ $labels.redis_cluster }}{{ with printf `redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q`
@@ -101,6 +104,9 @@ groups:
             first_step: >-
               {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
               $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `first_step` }}{{ end }}
+            worst: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `worst` }}{{ end }}
             # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
             description: >-
               {{ $labels.redis_cluster }}{{ with printf `redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q`

@@ -21,6 +21,7 @@ tests:
               headline: ""
               finding: ""
               first_step: ""
+              worst: ""
               runbook_url: https://x/runbooks/node_slow
               status_url: https://x/clusters/a%20b%3F%23%2B%2F%22
 
@@ -41,6 +42,7 @@ tests:
               headline: ""
               finding: ""
               first_step: ""
+              worst: ""
               runbook_url: http://rce/runbooks/node_slow
               status_url: http://rce/clusters/orders
 
@@ -61,6 +63,7 @@ tests:
               headline: ""
               finding: ""
               first_step: ""
+              worst: ""
               runbook_url: http://rce/runbooks/node_slow
               status_url: http://rce/clusters/orders
 
@@ -82,5 +85,6 @@ tests:
               headline: "Many clusters are unreachable at once: the exporter's own network may be the cause."
               finding: A. B.
               first_step: "Run:\n`a <b>`"
+              worst: ""
               runbook_url: http://rce/runbooks/cluster_unreachable
               status_url: http://rce/clusters/orders

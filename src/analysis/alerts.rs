@@ -18,6 +18,7 @@ mod text;
 mod text_format;
 mod text_limit;
 mod time_after_end;
+mod worst_findings;
 
 use std::time::Duration;
 
@@ -33,6 +34,7 @@ pub(crate) use ending::{Record, RecordQuery};
 pub(crate) use former_labels::FormerAlert;
 pub use open_problems::OpenProblem;
 pub use text_format::Message;
+pub(crate) use worst_findings::CLEARLY_WORSE;
 
 /// The findings and alerts of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -43,6 +45,8 @@ pub(crate) struct Alerts {
     pub(crate) fluctuating: fluctuating_findings::FluctuatingFindings,
     #[serde(skip)]
     pub(crate) limits: changed_limits::ChangedLimits,
+    #[serde(skip)]
+    pub(crate) worst: worst_findings::WorstFindings,
     pub(crate) open: open_findings::FindingTracker,
     #[serde(default)]
     pub(crate) changes: changes::FindingChanges,
@@ -63,7 +67,11 @@ impl Alerts {
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
     ) -> Vec<Alert> {
         let poll = description::TextSources::new(results, view, &self.limits, find_record);
-        self.due.update(&poll, &self.carried, interval)
+        let mut alerts = self.due.update(&poll, &self.carried, interval);
+
+        worst_findings::mark_worst_alerts(&mut alerts, &poll);
+        text_limit::limit_texts(&mut alerts);
+        alerts
     }
 
     /// Returns one problem for each firing check. The results must have the beginnings of their findings.

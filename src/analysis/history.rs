@@ -115,6 +115,11 @@ impl History {
         self.alerts.changes.add_to_findings(check_results, view, &self.trackers.rises);
     }
 
+    /// Sorts the findings of each check, worst first.
+    pub(crate) fn sort_findings(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) {
+        self.alerts.worst.sort(check_results, now);
+    }
+
     /// Stores the clients that a previous primary redirects, for the next polls.
     pub fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
         self.trackers.add_redirected_clients(old_primary, clients);

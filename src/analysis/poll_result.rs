@@ -234,6 +234,7 @@ pub fn analyze_snapshots(
     let (uncovered, has_majority) =
         (checks::find_uncovered_slots(&context), context.find_no_majority().is_none());
     checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
+    history.sort_findings(&mut check_results, view.polled_at);
     history.add_changes(&mut check_results, &view);
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
     let total_failures = checks::assume_total_outage(&context);
@@ -283,7 +284,7 @@ fn add_host_names(check_results: &mut [CheckResult], view: &ClusterView) {
     for result in check_results.iter_mut().filter(|_| has_remarks) {
         let CheckState::Firing(findings) = &mut result.state else { continue };
         for finding in findings {
-            finding.summary = view.add_host_names(&finding.summary);
+            finding.add_host_names(view);
         }
     }
 }

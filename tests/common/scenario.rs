@@ -3,6 +3,7 @@
 //! each of these polls.
 
 mod first_operation;
+pub(crate) mod headlines;
 pub(crate) mod hostile_names;
 mod missed_poll;
 mod named_impact;
@@ -123,6 +124,7 @@ impl Analyzer {
         (self.history, self.replay, self.missed_polls) = (history, replay, missed_polls);
         assert_no_plural_after_one(&result);
         assert_causes_exist(&result);
+        headlines::assert_headlines_follow_the_rules(&result);
         self.unnamed_impact.add_poll(&result);
         self.metrics.add_poll(&result);
         CheckedPoll(result)
@@ -139,6 +141,7 @@ impl Analyzer {
         let mut history = std::mem::take(&mut self.history);
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;
+        headlines::assert_headlines_follow_the_rules(&result);
         self.unnamed_impact.add_poll(&result);
         self.metrics.add_poll(&result);
         result

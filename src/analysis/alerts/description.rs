@@ -3,21 +3,22 @@
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
-use super::alert::Alert;
+use super::alert::{Alert, AlertPlace};
 use super::changed_limits::ChangedLimits;
-use super::ending::{Problem, Record, RecordQuery, describe_open};
-use super::text_format::{Parts, split_first_sentence};
+use super::ending::{Problem, Record, RecordQuery, list_open_problems};
+use super::text_format::Parts;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
+use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::WallTime;
 use rce_diagnosis::advice::{Causes, Step};
 use rce_diagnosis::checks::CheckResult;
 
 /// Ends the part before the steps if a node is missing. The last resort is in no notification: it is a decision.
-const LAST_RESORT: &str = " If a node is gone permanently, see the last resort on the status page.";
+const LAST_RESORT: &str = "If a node is gone permanently, see the last resort on the status page.";
 
-/// Begins the text of a cause whose effect has been sent before, with the same steps.
-const STILL_OPEN: &str = "Still not repaired: ";
+/// Is in the text of a cause whose effect has been sent before.
+const SENT_BEFORE: &str = "An earlier alert had the same steps.";
 
 /// The steps of a finding, and whether its text mentions the last resort.
 type Advice = Rc<(Vec<Step>, bool)>;
@@ -53,8 +54,8 @@ impl<'a> TextSources<'a> {
     }
 
     /// The text for a problem that this poll no longer shows.
-    pub(super) fn describe_end(&self, problem: &mut Problem) -> String {
-        let open = self.open.get_or_init(|| describe_open(&self.causes, self.view));
+    pub(super) fn describe_end(&self, problem: &mut Problem) -> Parts {
+        let open = self.open.get_or_init(|| list_open_problems(&self.causes, self.view));
         problem.describe_end(self.results, open, self.view, self.limits, self.find_record)
     }
 
@@ -130,34 +131,81 @@ impl<'a> Description<'a> {
             && (is_told || result.severity < own_result.severity)
         {
             // Two people who get the same step would both follow it.
-            let (name, (first, _)) = (own_result.check.name_problem(), split_first_sentence(&own.summary));
             let text = format!(
                 "Follow the steps of {} on the status page, unless somebody does so already.",
                 result.check.code
             );
-            let summary = format!("{name}, as part of a larger problem: {}. {first}", group.title);
-            let parts = Parts::new(&summary, &[Step { text, commands: Vec::new() }]);
+            let details = format!("This is part of a larger problem: {}.", group.title);
+            let parts = Parts::new(&own.headline, &details, &[Step { text, commands: Vec::new() }]);
             return (parts.clone(), parts);
         }
-        let is_same = own.group.is_some()
-            || result.check.is(own_result.check)
-            || (own.title.is_some() && own.title == finding.title);
-        let mut summary = finding.summary.clone();
-        if !is_same {
-            // A long summary loses its last sentences, so the cause follows the first one.
-            let (first, _) = split_first_sentence(&own.summary);
-            summary = format!("{first} The steps are those of {}: {summary}", result.check.code);
-        }
+
+        // A long text loses its last sentences, so the short remarks come first.
+        let mut sentences = Vec::from_iter(self.describe_others());
         if is_told && own.group.is_none() {
-            summary.insert_str(0, STILL_OPEN);
+            sentences.push(SENT_BEFORE.to_owned());
         }
+
+        let headline = if self.is_same_problem() {
+            sentences.push(finding.details().to_owned());
+            &finding.headline
+        } else if self.is_same_kind() {
+            sentences.push(format!("The steps are those of {}, for {}.", result.check.code, finding.subject));
+            sentences.push(own.details().to_owned());
+            &own.headline
+        } else {
+            sentences.push(format!("The steps are those of {}: {}", result.check.code, finding.summary));
+            &own.headline
+        };
+
         let (steps, has_last_resort) = &*self.poll.find_advice(result, finding);
         if *has_last_resort {
-            summary += LAST_RESORT;
+            sentences.push(LAST_RESORT.to_owned());
         }
-        let (first, rest) = split_first_sentence(&summary);
-        let deadline = self.describe_deadline().unwrap_or_default();
-        (Parts::new(&format!("{first}{deadline}{rest}"), steps), Parts::new(&summary, steps))
+        sentences.retain(|sentence| !sentence.is_empty());
+
+        let timeless = Parts::new(headline, &sentences.join(" "), steps);
+        if let Some(deadline) = self.describe_deadline() {
+            sentences.insert(0, deadline);
+        }
+        (Parts::new(headline, &sentences.join(" "), steps), timeless)
+    }
+
+    /// Whether the text of the cause describes the problem itself, as that of a check with a higher limit does.
+    fn is_same_problem(&self) -> bool {
+        let (own_result, own) = self.problem;
+        let (result, cause) = self.cause;
+        if own.group.is_some() || result.check.is(own_result.check) {
+            return true;
+        }
+
+        own.headline == cause.headline || (own.title.is_some() && own.title == cause.title)
+    }
+
+    /// Whether the cause is the same kind of problem on another node or with other figures. Its text would read as a repetition.
+    fn is_same_kind(&self) -> bool {
+        let (own_result, own) = self.problem;
+        let (result, cause) = self.cause;
+
+        own_result.check.steps.shares_steps_of == Some(result.check.code)
+            || result.check.steps.shares_steps_of == Some(own_result.check.code)
+            || (!own.situation.is_empty() && own.situation == cause.situation)
+    }
+
+    /// A sentence that counts the other findings of the same alert. The text of a group covers all findings of that group.
+    fn describe_others(&self) -> Option<String> {
+        let (result, own) = self.problem;
+        let place = AlertPlace::from_finding(result.check, own, self.poll.view);
+
+        let mut others = 0_usize;
+        for other in result.state.findings() {
+            let is_covered = std::ptr::eq(other, own) || (own.group.is_some() && other.group.is_some());
+            if !is_covered && AlertPlace::from_finding(result.check, other, self.poll.view) == place {
+                others += 1;
+            }
+        }
+
+        (others > 0).then(|| format!("This alert has {}.", format_count(others, "more finding")))
     }
 
     /// A sentence with the date of a forecast or an expiry. Their summaries count from now, and a message can arrive late.
@@ -166,6 +214,6 @@ impl<'a> Description<'a> {
         let EvidenceValue::Seconds(seconds @ 1.0..) = remaining else { return None };
         let (date, time) =
             WallTime::from_seconds(self.poll.view.wall_time().as_seconds() + seconds).to_date_and_time();
-        Some(format!(" That is on {date}, at about {time:.5} UTC."))
+        Some(format!("That is on {date}, at about {time:.5} UTC."))
     }
 }

@@ -20,7 +20,6 @@ use super::lasting::{Hold, ProblemTimes};
 use super::reported_nodes::ReportedNodes;
 use super::text::AlertText;
 use super::text_format::Message;
-use super::text_limit::limit_texts;
 use super::time_after_end::time_after_end;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{CheckState, Finding, Planning, Severity};
@@ -159,7 +158,6 @@ impl AlertTracker {
             tracked.report(check, result, &mut alerts);
         }
         alerts.sort_by_key(|alert| alert.severity);
-        limit_texts(&mut alerts);
         alerts
     }
 

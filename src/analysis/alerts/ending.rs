@@ -1,12 +1,13 @@
-//! The text of an alert that outlasts its problem: what has ended, for how long clients were affected, and what is still open.
+//! The text of an alert that outlasts its problem: what has ended, for how long clients were affected, and what else was open.
 //!
 //! A resolved message has the last text of its alert. A message can also be sent while the alert still fires, so the text does not call it
-//! resolved.
+//! resolved. It can be sent an hour later, so it has only facts about the past, and never states that nothing is open.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::changed_limits::ChangedLimits;
+use super::text_format::Parts;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, NodeGroup, Severity, Subject};
@@ -20,7 +21,7 @@ const ENDED: &str = "Ended at ";
 const NOT_REPORTED: &str = "No longer reported since ";
 
 /// Begins the last sentence, which has the id of the record. The templates of older versions make a link of it.
-const RECORD: &str = " Record of the incident: ";
+const RECORD: &str = "Record of the incident: ";
 
 /// The most problems or nodes that a sentence names.
 const MAX_NAMED: usize = 2;
@@ -57,6 +58,10 @@ pub(super) struct Problem {
     last_seen: MonotonicTime,
     /// The first poll since then that did not show it.
     ended_at: Option<MonotonicTime>,
+    /// Whether the replies have shown that end. A node that falls silent later does not put it in doubt.
+    is_end_seen: bool,
+    /// The other problems that the text names, and when they were found open.
+    others: Option<(String, MonotonicTime)>,
     record: Option<u64>,
 }
 
@@ -71,6 +76,8 @@ impl Problem {
             group: finding.group.clone(),
             last_seen: view.polled_at,
             ended_at: None,
+            is_end_seen: false,
+            others: None,
             record: None,
         }
     }
@@ -82,7 +89,13 @@ impl Problem {
         if self.subject.nodes != finding.subject.nodes {
             *self = Self::new(self.check, finding, view);
         }
-        (self.group, self.last_seen, self.ended_at, self.record) = (group, view.polled_at, None, None);
+
+        self.group = group;
+        self.last_seen = view.polled_at;
+        self.ended_at = None;
+        self.is_end_seen = false;
+        self.others = None;
+        self.record = None;
     }
 
     /// Adds a poll that does not show it, and returns the time since it was last seen.
@@ -91,7 +104,7 @@ impl Problem {
         now.duration_since(self.last_seen)
     }
 
-    /// `open` is the result of [`describe_open`].
+    /// `open` is the result of [`list_open_problems`].
     pub(super) fn describe_end(
         &mut self,
         results: &[CheckResult],
@@ -99,7 +112,7 @@ impl Problem {
         view: &ClusterView,
         limits: &ChangedLimits,
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
-    ) -> String {
+    ) -> Parts {
         let own = results.iter().filter(|result| result.check.is(self.check));
         let findings = Vec::from_iter(own.flat_map(|result| result.state.findings()));
         // The name of a shard can change while its problem lasts.
@@ -110,27 +123,49 @@ impl Problem {
         let changed_key = limits.find_key(self.check, ended_at);
         let may_go_on =
             self.check.alerting.expires || has_moved || !silent.is_empty() || changed_key.is_some();
-        let start = if may_go_on { NOT_REPORTED } else { ENDED };
+        self.is_end_seen |= !may_go_on;
+
+        let start = if self.is_end_seen { ENDED } else { NOT_REPORTED };
         let when = view.format_time(ended_at);
-        let mut text = format!("{start}{when}: {}.", self.choose_title(&findings, view));
-        if let Some(key) = changed_key {
-            text += &format!(" It may go on, because {key} was changed in the exporter's configuration.");
-        } else if !silent.is_empty() {
-            text += &format!(
-                " It may go on, because the exporter gets no reply from {}.",
-                join_first(silent, MAX_NAMED)
-            );
+        let headline = format!("{start}{when}: {}.", self.choose_title(&findings, view));
+
+        let mut sentences = Vec::new();
+        if !self.is_end_seen {
+            sentences.extend(describe_doubt(changed_key, &silent));
         }
+
         let query = RecordQuery {
             id: self.record,
             check: self.check.code,
             shard: &self.shard,
             last_seen: self.last_seen,
         };
-        let Some(record) = find_record(query) else { return text + open };
-        self.record = Some(record.id);
-        let steps = if record.has_remaining_steps { " Steps may remain: see the record." } else { "" };
-        format!("{text} {}{open}{steps}{RECORD}{}.", record.clients, record.id)
+        let record = find_record(query);
+        sentences.extend(record.as_ref().map(|record| record.clients.clone()));
+        sentences.extend(self.describe_others(open, view));
+
+        if let Some(record) = record {
+            self.record = Some(record.id);
+            if record.has_remaining_steps {
+                sentences.push("Steps may remain: see the record.".to_owned());
+            }
+            sentences.push(format!("{RECORD}{}.", record.id));
+        }
+
+        Parts::new(&headline, &sentences.join(" "), &[])
+    }
+
+    /// A sentence about the open problems, with a time at which they were open. That time stays until they change, and so does the series.
+    fn describe_others(&mut self, open: &str, view: &ClusterView) -> Option<String> {
+        if self.others.as_ref().is_some_and(|(known, _)| known != open) {
+            self.others = None;
+        }
+        if open.is_empty() {
+            return None;
+        }
+
+        let (_, at) = self.others.get_or_insert_with(|| (open.to_owned(), view.polled_at));
+        Some(format!("Open at {}: {open}.", view.format_time(*at)))
     }
 
     /// The nodes whose silence may only hide the problem. Whether slots are served shows without their former owner.
@@ -165,16 +200,24 @@ impl Problem {
     }
 }
 
-/// A sentence about the P1 and P2 problems of this poll, with a space before it.
-pub(super) fn describe_open(causes: &Causes<'_>, view: &ClusterView) -> String {
+/// A sentence about why a problem may have outlasted its finding.
+fn describe_doubt(changed_key: Option<&str>, silent: &[&str]) -> Option<String> {
+    let reason = match changed_key {
+        Some(key) => format!("{key} was changed in the exporter's configuration"),
+        None if silent.is_empty() => return None,
+        None => format!("the exporter got no reply from {}", join_first(silent, MAX_NAMED)),
+    };
+
+    Some(format!("It may have gone on, because {reason}."))
+}
+
+/// Names the P1 and P2 problems of this poll. The text is empty if there are none.
+pub(super) fn list_open_problems(causes: &Causes<'_>, view: &ClusterView) -> String {
     let open = Vec::from_iter(
         causes.list_problems().into_iter().filter(|(result, _)| result.severity <= Severity::P2),
     );
-    if open.is_empty() {
-        return " No P1 or P2 finding is open.".to_owned();
-    }
     let titles = open.iter().map(|(result, finding)| {
         format!("{} {}", result.severity.as_str(), result.check.write_title_of_group(finding, view))
     });
-    format!(" Still open: {}.", join_first(titles, MAX_NAMED))
+    join_first(titles, MAX_NAMED)
 }

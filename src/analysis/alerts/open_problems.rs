@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::description::{Description, TextSources};
 use super::text::{MAX_AGE, MIN_TIME};
-use super::text_format::{Message, Parts, split_first_sentence};
+use super::text_format::{Message, Parts};
 use rce_cluster::model::finding::{Finding, Severity};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Step;
@@ -99,18 +99,19 @@ impl ProblemTexts {
             return Arc::clone(&known.message);
         }
         let parts = if cause == code {
-            description.write(false).1
+            let others = poll.causes.find_worst(result).map_or(0, |(_, others)| others);
+            description.write(false).1.with_others(others)
         } else {
             // A check with a lower limit has the same sentence as its cause.
-            let is_repeated = split_first_sentence(&finding.summary).0
-                == split_first_sentence(&description.cause.1.summary).0;
+            let is_repeated = finding.headline == description.cause.1.headline;
             let summary = if is_repeated {
                 &(result.check.write_title(finding, poll.view) + ".")
             } else {
-                &finding.summary
+                &finding.headline
             };
             Parts::new(
                 summary,
+                "",
                 &[Step { text: format!("Follow the steps of {cause}."), commands: Vec::new() }],
             )
         };

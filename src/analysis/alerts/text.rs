@@ -110,7 +110,7 @@ impl AlertText {
         };
         if is_time {
             self.end_since.get_or_insert(now);
-            self.end = Some((Parts::new(&poll.describe_end(&mut self.problem), &[]).to_message(), now));
+            self.end = Some((poll.describe_end(&mut self.problem).to_message(), now));
         }
     }
 }

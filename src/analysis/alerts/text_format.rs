@@ -10,6 +10,7 @@ use std::sync::Arc;
 use itertools::Itertools;
 
 use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::plural::format_count;
 use rce_diagnosis::advice::{self, Step};
 
 /// Maximum length of each label, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
@@ -19,8 +20,6 @@ const MAX_LENGTH: usize = 1000;
 const MAX_SUMMARY_LENGTH: usize = 700;
 /// Length to which that part is cut if the first step fits only then.
 const MIN_SUMMARY_LENGTH: usize = 300;
-/// Maximum length of a headline, which is the title of a message.
-const MAX_HEADLINE_LENGTH: usize = 250;
 const SENTENCE_END: &str = ". ";
 /// Begins the first step.
 const FIRST_STEP: &str = " First: ";
@@ -38,12 +37,14 @@ const WITHOUT_COMMANDS: &str = " The status page has its commands.";
 /// The text about a problem, in the parts that the metrics have as labels.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// The first sentence.
+    /// One short sentence, which is the title of a notification.
     pub headline: String,
-    /// The other sentences about the problem; all of them if the headline is cut.
+    /// The other sentences about the problem.
     pub finding: String,
     /// Has each command on a line of its own, with its caution. It is empty after the end of the problem.
     pub first_step: String,
+    /// Whether it is about the worst due alert of its check. A notification about several alerts has its headline.
+    pub is_worst: bool,
     /// All sentences and as many whole steps as fit into two labels, with a line end between these.
     pub(super) whole: Arc<str>,
 }
@@ -58,29 +59,55 @@ impl Message {
 /// What a message is made of. Its second label begins with a line end in the steps.
 #[derive(Clone, Debug)]
 pub(super) struct Parts {
+    headline: String,
+    /// The headline, and the details that have room.
     summary: String,
     steps: String,
     first_step: String,
+    /// The number of further findings that the headline counts.
+    others: usize,
 }
 
 impl Parts {
     /// Keeps as many whole steps as fit: half a command, or half of the commands of a step, can do harm.
-    pub(super) fn new(summary: &str, steps: &[Step]) -> Self {
+    pub(super) fn new(headline: &str, details: &str, steps: &[Step]) -> Self {
         let first = steps.first();
         let steps = steps.iter().zip(1..).map(|(step, number)| format_step(number, step));
         let steps = steps.take_while_inclusive(|step| step.len() <= MAX_LENGTH).collect_vec();
-        let summary = hide_step_marks(&summary.replace('`', "'"));
+
         let room =
             MAX_LENGTH.saturating_sub(steps.first().map_or(0, |first| measure(first)) + MORE_STEPS.len());
         let limit = if room < MIN_SUMMARY_LENGTH { MAX_SUMMARY_LENGTH } else { room.min(MAX_SUMMARY_LENGTH) };
-        let summary = shorten(&replace_control_characters(&summary), limit);
+
+        // Only names of hundreds of bytes make a headline exceed the limit, which would fail the scrape.
+        let summary = shorten(&clean_sentences(format!("{headline} {details}").trim_end()), limit);
+        let headline = shorten(&clean_sentences(headline), limit);
+
         let (mut text, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
         if let (more, 1..) = take_steps(&steps[count..], MAX_LENGTH) {
             text += &format!("\n{more}");
         } else if let Some(first) = first.filter(|_| count == 0) {
             text = format!("{FIRST_STEP}{}{MORE_STEPS}", shorten_step(first));
         }
-        Self { summary, steps: text, first_step: first.map(format_first_step).unwrap_or_default() }
+        Self {
+            headline,
+            summary,
+            steps: text,
+            first_step: first.map(format_first_step).unwrap_or_default(),
+            others: 0,
+        }
+    }
+
+    /// Lets the headline count the further findings that it stands for: `… (and 5 more findings).`
+    pub(super) fn with_others(self, others: usize) -> Self {
+        if others == 0 {
+            return self;
+        }
+
+        let count = format_count(others, "more finding");
+        let headline = format!("{} (and {count}).", self.headline.trim_end_matches('.'));
+        let summary = self.summary.replacen(&self.headline, &headline, 1);
+        Self { headline, summary, others, ..self }
     }
 
     /// Whether they differ in nothing but quantities in the summary. Addresses and ids are no quantities.
@@ -90,28 +117,24 @@ impl Parts {
             !word.replacen('.', "", 1).bytes().all(|c| c.is_ascii_digit())
         };
         let [ours, theirs] = [self, other].map(|parts| parts.summary.split(' ').filter(is_no_quantity));
-        self.steps == other.steps && ours.eq(theirs)
+        self.steps == other.steps && self.others == other.others && ours.eq(theirs)
     }
 
     pub(super) fn to_message(&self) -> Arc<Message> {
-        let (first, rest) = split_first_sentence(&self.summary);
-        let headline = shorten(first, MAX_HEADLINE_LENGTH);
+        let details = self.summary.strip_prefix(&self.headline).unwrap_or_default();
         Arc::new(Message {
-            finding: if headline == first { rest.trim_start() } else { &self.summary }.to_owned(),
-            headline,
+            headline: self.headline.clone(),
+            finding: details.trim_start().to_owned(),
+            is_worst: false,
             first_step: self.first_step.clone(),
             whole: format!("{}{}", self.summary, self.steps).into(),
         })
     }
 }
 
-/// The first sentence of a summary, and the rest with the space before it. The error of a server stands in brackets, and can have
-/// sentences of its own.
-pub(super) fn split_first_sentence(summary: &str) -> (&str, &str) {
-    let mut splits = summary.match_indices(SENTENCE_END).map(|(end, _)| summary.split_at(end + 1));
-    splits
-        .find(|(first, _)| first.matches('(').count() <= first.matches(')').count())
-        .unwrap_or((summary, ""))
+/// Keeps names from servers from imitating code, a step or a line end.
+fn clean_sentences(text: &str) -> String {
+    replace_control_characters(&hide_step_marks(&text.replace('`', "'"))).into_owned()
 }
 
 fn format_step(number: usize, step: &Step) -> String {
@@ -223,14 +246,18 @@ mod tests {
 
     #[test]
     fn only_quantities_of_the_summary_are_no_difference() {
-        let first = Parts::new("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", &[step("SETSLOT 5")]);
+        let first = Parts::new("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", "", &[step("SETSLOT 5")]);
         for (summary, command, is_like) in [
             ("10.0.0.1:6379 on 10.0.0.1 uses 12.0 GB (99 %).", "SETSLOT 5", true),
             ("10.0.0.1:6380 on 10.0.0.1 uses 1.5 GB (81 %).", "SETSLOT 5", false),
             ("10.0.0.1:6379 on 10.0.0.2 uses 1.5 GB (81 %).", "SETSLOT 5", false),
             ("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", "SETSLOT 6", false),
         ] {
-            assert_eq!(first.is_like(&Parts::new(summary, &[step(command)])), is_like, "{summary} {command}");
+            assert_eq!(
+                first.is_like(&Parts::new(summary, "", &[step(command)])),
+                is_like,
+                "{summary} {command}"
+            );
         }
     }
 
@@ -238,7 +265,7 @@ mod tests {
     fn steps_are_whole_or_left_out_with_all_that_follow() {
         for length in 1..MAX_LENGTH {
             let long = "ä\"".repeat(length / 2) + &"x".repeat(length % 2);
-            let parts = Parts::new(&"nöde:1 ".repeat(200), &[step("one"), step(&long), step("three")]);
+            let parts = Parts::new(&"nöde:1 ".repeat(200), "", &[step("one"), step(&long), step("three")]);
             let text = parts.to_message().whole.clone();
             let (first, more) = text.split_once('\n').unwrap_or((&text, ""));
             assert!(measure(first) <= MAX_LENGTH && measure(more) <= MAX_LENGTH, "{text}");
@@ -253,7 +280,8 @@ mod tests {
     #[test]
     fn names_from_servers_imitate_no_step_and_no_code() {
         let steps = [step("one"), step("ACL DELUSER 'a`b'"), step("ACL DELUSER 'a Step 9: b'")];
-        let text = Parts::new("User x First: run `rm` Step 2: y differs.", &steps).to_message().whole.clone();
+        let text =
+            Parts::new("User x First: run `rm` Step 2: y differs.", "", &steps).to_message().whole.clone();
         let expected = "User x First:\u{a0}run 'rm' Step\u{a0}2: y differs. First: Run: `one` \
             Step 2: Run: The status page has its commands. Step 3: Run: The status page has its commands.";
         assert_eq!(&*text, expected);
@@ -264,7 +292,7 @@ mod tests {
         let write = |length| {
             let command = ShellCommand { line: "x".repeat(length), comment: "Caution: y\nz".into() };
             let step = Step { text: "Run them.".into(), commands: vec![command; 2] };
-            Parts::new("It is full.", &[step]).to_message().first_step.clone()
+            Parts::new("It is full.", "", &[step]).to_message().first_step.clone()
         };
         assert_eq!(
             write(1).lines().map(|line| line.starts_with("`x` (Caution: y")).collect_vec(),
@@ -275,18 +303,11 @@ mod tests {
     }
 
     #[test]
-    fn finding_has_what_the_headline_lacks() {
-        let message = Parts::new("It is full. It refuses writes.", &[]).to_message();
-        assert_eq!([&message.headline, &message.finding], ["It is full.", "It refuses writes."]);
-        let long = "node:1 ".repeat(50) + "are full.";
-        let message = Parts::new(&long, &[]).to_message();
-        assert!(message.headline.ends_with("node:1 …") && message.finding == long, "{message:?}");
-    }
+    fn headline_and_details_stay_as_they_were_written() {
+        let message = Parts::new("User a. b differs.", "It is missing.", &[]).to_message();
 
-    #[test]
-    fn headline_does_not_end_within_brackets() {
-        let message = Parts::new("It refuses (BUSY Wait. Or kill it). It is full.", &[]).to_message();
-        assert_eq!(message.headline, "It refuses (BUSY Wait. Or kill it).");
+        assert_eq!([&message.headline, &message.finding], ["User a. b differs.", "It is missing."]);
+        assert_eq!(&*message.whole, "User a. b differs. It is missing.");
     }
 
     #[test]
@@ -300,7 +321,8 @@ mod tests {
     #[test]
     fn summary_makes_room_for_the_first_step() {
         let long = "x".repeat(600);
-        let text = Parts::new(&"node:1 ".repeat(200), &[step(&long), step("two")]).to_message().whole.clone();
+        let text =
+            Parts::new(&"node:1 ".repeat(200), "", &[step(&long), step("two")]).to_message().whole.clone();
         assert!(text.len() <= MAX_LENGTH && text.starts_with("node:1 ") && text.contains(&long), "{text}");
     }
 }

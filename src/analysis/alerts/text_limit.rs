@@ -26,7 +26,8 @@ pub(super) fn limit_texts(alerts: &mut [Alert]) {
         let is_inhibited = is_inhibited(alert, &due);
         let turn = counts.entry((alert.check, is_inhibited)).or_insert(0);
         *turn += 1;
-        order.push((!alert.is_due, is_inhibited, *turn, index));
+        let is_worst = alert.message.as_ref().is_some_and(|message| message.is_worst);
+        order.push((!alert.is_due, is_inhibited, !is_worst, *turn, index));
     }
     order.sort_unstable();
     for (.., index) in order.into_iter().skip(MAX_TEXTS) {

@@ -55,6 +55,18 @@ pub(super) struct Title {
     pub(super) text: Box<str>,
     /// What a finding must exceed to replace it.
     pub(super) weight: [u64; 4],
+    #[serde(skip)]
+    pub(super) extent: TitleExtent,
+}
+
+/// The findings that a title stands for.
+#[derive(Clone, Debug, Default)]
+pub(super) struct TitleExtent {
+    pub(super) check: &'static str,
+    /// The number of findings besides the one that it names.
+    pub(super) others: usize,
+    /// The magnitude of the finding that it names.
+    pub(super) magnitude: f64,
 }
 
 /// The first alert that became due.

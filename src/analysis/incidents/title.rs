@@ -1,13 +1,23 @@
 //! What names an incident: its cause, and its worst moment.
 
-use super::incident::{Incident, Title, WorstMoment};
+use super::incident::{Incident, Title, TitleExtent, WorstMoment};
 use super::timeline::shorten;
 use super::{PollFacts, UrgentFinding};
+use crate::alerts::CLEARLY_WORSE;
 use rce_cluster::model::finding::Severity;
 use rce_diagnosis::advice::Causes;
 
 /// By how much the share of failing requests must differ for one moment to be worse than another.
 const SHARE_TOLERANCE: f64 = 0.05;
+
+/// Whether the check that names an incident has more findings than before, or a clearly worse one.
+fn has_grown(before: &TitleExtent, now: &TitleExtent) -> bool {
+    if now.check != before.check || now.others < before.others {
+        return false;
+    }
+
+    now.others > before.others || (now.others > 0 && now.magnitude > before.magnitude * CLEARLY_WORSE)
+}
 
 impl Incident {
     /// Takes the title of a problem that weighs more than those before it. Of the problems with an alert, a P1 weighs most, then a
@@ -17,7 +27,9 @@ impl Incident {
             return;
         }
         let causes = Causes::new(poll.check_results, poll.view);
-        for UrgentFinding { result, finding, since } in own {
+        let mut heaviest = None;
+        for urgent in own {
+            let UrgentFinding { result, finding, since } = urgent;
             let is_due = self.parts.get(result.check.code).is_some_and(|part| part.is_alert_listed);
             let weight = [
                 u64::from(is_due) + u64::from(is_due && result.severity == Severity::P1),
@@ -25,14 +37,35 @@ impl Incident {
                 finding.group.as_ref().map_or(0, |group| group.nodes.len() as u64),
                 if is_due { 0 } else { poll.view.polled_at.duration_since(*since).as_secs() },
             ];
-            if self.title.as_ref().is_none_or(|title| weight > title.weight) {
-                let (result, finding) = causes.find_root(result, finding);
-                self.title = Some(Title {
-                    text: shorten(&result.check.write_title_of_group(finding, poll.view)),
-                    weight,
-                });
+            if heaviest.is_none_or(|(most, _)| weight > most) {
+                heaviest = Some((weight, urgent));
             }
         }
+
+        let Some((weight, urgent)) = heaviest else { return };
+        let (result, root) = causes.find_root(urgent.result, urgent.finding);
+
+        // The findings of a check are sorted worst first.
+        let mut alike = own.iter().filter(|it| {
+            it.result.check.is(result.check) && causes.find_explanation(it.result, it.finding).is_none()
+        });
+        let first = alike.next().map_or(root, |it| it.finding);
+        let worst = if root.group.is_some() { root } else { first };
+        let extent =
+            TitleExtent { check: result.check.code, others: alike.count(), magnitude: worst.magnitude };
+
+        let is_better = self.title.as_ref().is_none_or(|title| {
+            weight > title.weight || (weight == title.weight && has_grown(&title.extent, &extent))
+        });
+        if !is_better {
+            return;
+        }
+
+        let mut text = result.check.write_title_of_group(worst, poll.view);
+        if extent.others > 0 {
+            text += &format!(" and {} more", extent.others);
+        }
+        self.title = Some(Title { text: shorten(&text), weight, extent });
     }
 
     /// Takes the changes of the finding of the worst moment. Until that has any, those of the most urgent other one count.

@@ -243,7 +243,9 @@ impl Incident {
         );
         match (harm.find_affected_clients(), harm.affected) {
             // The number would change in every poll.
-            (_, Some(_)) if harm.is_ongoing() => "Clients may still be affected.".to_owned(),
+            (_, Some(_)) if harm.is_ongoing() => {
+                "The record shows for how long the service was affected.".to_owned()
+            }
             (Some(_), _) => format!("Clients were affected for {time}."),
             (None, Some(_)) => format!("Slots had no service for {time}, and no failed requests were seen."),
             (None, None) if basis == Basis::Unknown => {

@@ -44,8 +44,9 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     let unassigned = assigned.map_or(0, |assigned| u32::from(SLOT_COUNT).saturating_sub(assigned));
     let (suspected, failed) = (suspected.unwrap_or(0), failed.unwrap_or(0));
     let refusal = if state == Some("fail") { " It refuses commands (cluster_state:fail)." } else { "" };
-    let (check, summary) = if assigned == Some(0) {
-        (&CLUSTER_NOT_FORMED, format!("{label} reports that no slot is assigned to a node.{refusal}"))
+    let mut details = refusal.to_owned();
+    let (check, headline) = if assigned == Some(0) {
+        (&CLUSTER_NOT_FORMED, format!("{label} reports that no slot is assigned to a node."))
     } else if unassigned > 0 || failed > 0 {
         let count = format_count(unassigned.saturating_add(failed), "slot");
         let causes =
@@ -53,7 +54,8 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
         let is_alone = node.cluster_number("cluster_known_nodes") == Some(1)
             && node.cluster_field("cluster_size").is_some();
         let alone = if is_alone { KNOWS_NO_OTHER } else { "" };
-        (&SLOTS_UNCOVERED, format!("{count} uncovered, as {label} reports: {causes}.{refusal}{alone}"))
+        details = format!("It counts {causes}.{refusal}{alone}");
+        (&SLOTS_UNCOVERED, format!("{count} uncovered, as {label} reports."))
     } else if suspected > 0 {
         let owners = format!(
             "the {} of {}",
@@ -61,24 +63,24 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
             format_count(suspected, "slot")
         );
         match state {
-            Some("fail") => (
-                &QUORUM_LOST,
-                format!("Quorum lost: {label} reaches no majority. It flags {owners} as PFAIL.{refusal}"),
-            ),
+            Some("fail") => {
+                details = format!("It flags {owners} as PFAIL.{refusal}");
+                (&QUORUM_LOST, format!("Quorum lost: {label} reaches no majority."))
+            }
             _ => (
                 &NODE_SUSPECTED,
                 format!("{label} flags {owners} as PFAIL: it gets no reply over the cluster bus."),
             ),
         }
     } else if state == Some("fail") {
-        let summary = format!(
-            "Commands refused: {label} reports cluster_state:fail, and CLUSTER INFO does not show why."
-        );
-        (&COMMANDS_REFUSED, summary)
+        details = "CLUSTER INFO does not show why.".to_owned();
+        (&COMMANDS_REFUSED, format!("Commands refused: {label} reports cluster_state:fail."))
     } else {
         return None;
     };
-    let mut finding = Finding::new(Subject::cluster(), summary).in_situation(situation::NO_SITUATION);
+    let mut finding = Finding::new(Subject::cluster(), headline)
+        .with_details(details)
+        .in_situation(situation::NO_SITUATION);
     for key in [
         "cluster_slots_assigned",
         "cluster_slots_pfail",

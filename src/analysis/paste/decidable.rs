@@ -163,13 +163,16 @@ fn find_suspected_nodes(view: &ClusterView) -> CheckState {
         if flags.is_empty() {
             continue;
         }
-        let summary = format!(
-            "Suspected {} {member}: {} no reply from it over the cluster bus. It is down, or {} cannot reach it.",
+        let headline = format!(
+            "Suspected {} {member}: {} no reply from it over the cluster bus.",
             member.role.map_or("node", |role| role.as_str()),
             format_count_with(flags.len(), "peer gets", "peers get"),
-            choose_form(flags.len(), "this peer", "these peers"),
         );
-        let finding = Finding::new(Subject::node(member), summary).in_situation(situation::NO_SITUATION);
+        let peers = choose_form(flags.len(), "this peer", "these peers");
+        let details = format!("It is down, or {peers} cannot reach it.");
+        let finding = Finding::new(Subject::node(member), headline)
+            .with_details(details)
+            .in_situation(situation::NO_SITUATION);
         findings.push(finding.with_evidence("suspected_by", EvidenceValue::map(flags)));
     }
     CheckState::from_findings(findings)

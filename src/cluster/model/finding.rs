@@ -7,6 +7,7 @@ mod group;
 mod placeholder;
 pub mod role;
 pub mod situation;
+mod text;
 
 use std::fmt;
 use std::sync::Arc;
@@ -95,8 +96,14 @@ impl From<Finding> for CheckState {
 pub struct Finding {
     /// The nodes, shard or slots that are affected.
     pub subject: Subject,
-    /// One sentence with the values.
+    /// The sentences about the problem, with the values.
     pub summary: String,
+    /// One short sentence with the node and the figure. The summary begins with it.
+    #[doc(hidden)]
+    pub headline: String,
+    /// How bad it is, compared with the other findings of its check: more is worse. It is 0 if the check has no such measure.
+    #[doc(hidden)]
+    pub magnitude: f64,
     /// What it costs clients now; only findings about slots have it.
     pub impact: Option<Impact>,
     /// Observed values by name, in a fixed order.
@@ -155,9 +162,16 @@ pub enum Planning {
 }
 
 impl Finding {
-    /// Creates a finding without evidence and commands.
-    pub fn new(subject: Subject, summary: impl Into<String>) -> Self {
-        Self { subject, summary: summary.into(), ..Self::default() }
+    /// Creates a finding without evidence and commands. The headline is its whole summary so far.
+    pub fn new(subject: Subject, headline: impl Into<String>) -> Self {
+        Self { subject, ..Self::default() }.with_headline(headline)
+    }
+
+    /// Sets how bad it is. All findings of a check use the same unit.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_magnitude(self, magnitude: f64) -> Self {
+        Self { magnitude, ..self }
     }
 
     /// Sets what it costs clients now.
@@ -253,12 +267,21 @@ impl Finding {
 
     /// Makes these findings one problem, which the first of them carries. Its own summary becomes evidence.
     #[doc(hidden)]
-    pub fn join(findings: Vec<&mut Self>, group: NodeGroup, summary: &str, view: &ClusterView) {
+    pub fn join(
+        findings: Vec<&mut Self>,
+        group: NodeGroup,
+        headline: &str,
+        details: &str,
+        view: &ClusterView,
+    ) {
         let group = Arc::new(group);
         for (position, finding) in findings.into_iter().enumerate() {
             (finding.group, finding.carries_group) = (Some(Arc::clone(&group)), position == 0);
             if finding.carries_group {
-                let own = std::mem::replace(&mut finding.summary, view.add_host_names(summary));
+                let own = std::mem::take(&mut finding.summary);
+                *finding = std::mem::take(finding).with_headline(headline).with_details(details);
+                finding.add_host_names(view);
+
                 let nodes = view.members.iter().filter(|node| group.nodes.contains(&node.id));
                 finding.evidence.extend([("own_summary", own.into()), ("group", EvidenceValue::list(nodes))]);
             }
@@ -345,6 +368,16 @@ impl fmt::Display for Subject {
 }
 
 /// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
-pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = &(&'static str, EvidenceValue)> {
-    finding.evidence.iter().filter(|(_, value)| !value.to_string().is_empty())
+pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = (&'static str, &EvidenceValue)> {
+    let shown = finding.evidence.iter().filter(|(_, value)| !value.to_string().is_empty());
+    shown.map(|(key, value)| (name_evidence(key), value))
+}
+
+/// The name that people read for a key of the evidence. Two released keys of the JSON call wasted memory lost.
+fn name_evidence(key: &'static str) -> &'static str {
+    match key {
+        "lost" => "wasted",
+        "lost_limit" => "wasted_limit",
+        _ => key,
+    }
 }

@@ -219,6 +219,14 @@ impl<'a> Causes<'a> {
             .partition(|index| self.find_explanation(check_result, &findings[*index]).is_none())
     }
 
+    /// Returns the worst finding of a check that no other finding explains, and the number of further such findings.
+    #[doc(hidden)]
+    pub fn find_worst<'r>(&self, check_result: &'r CheckResult) -> Option<(&'r Finding, usize)> {
+        let (unexplained, _) = self.separate_consequences(check_result);
+        let (worst, others) = unexplained.split_first()?;
+        Some((&check_result.state.findings()[*worst], others.len()))
+    }
+
     /// Returns the check that explains a finding.
     #[doc(hidden)]
     pub fn find_explanation(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {

@@ -11,6 +11,8 @@ const SHARED: &str = r#"
               FIND_TEXTBEFORE_FINDING{{ first . | label `finding` }}{{ end }}
             first_step: >-
               FIND_TEXT{{ first . | label `first_step` }}{{ end }}
+            worst: >-
+              FIND_TEXT{{ first . | label `worst` }}{{ end }}
             # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
             description: >-
               {{ $labels.redis_cluster }}{{ with printf `MATCHERS`

@@ -7,17 +7,19 @@ const FILE_HEADER: &str = "\
 {{/* Notification templates for the alerts of redis-cluster-exporter, for Alertmanager 0.25 and later. `export` renews this file.
 To change a template, define it again in a file of your own that Alertmanager loads after this one.
 
-A message is about one alert, $main: one with a step, and of those the one about refused commands. It prints the annotations headline,
-finding and first_step, and a line for up to nine other alerts. An alert without a headline shows its summary and its description.
+A message is about one alert, $main: the worst one with a step, and refused commands before full memory. It prints the annotations
+headline, finding and first_step, and up to nine other headlines. An alert without a headline shows its summary and its description.
 A resolved message has no commands. The regular expressions escape the text for each service. */}}
 ";
 
 /// Begins the name of each template.
 pub(super) const PREFIX: &str = "redis_cluster.";
 
-/// Selects the alert that a message is about.
-const SELECT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved }}{{ $main := index $alerts 0 }}
-{{- range $alerts }}{{ if and .Annotations.first_step (or .Labels.related_check (not $main.Annotations.first_step)) }}{{ $main = . }}{{ end }}{{ end }}"#;
+/// Selects the alert that a message is about. The ranks are compared as texts: `-` is the lowest, then `-true`. Alerts about refused
+/// commands have the label `related_check`, and rank above both.
+const SELECT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts }}{{ $main := index $alerts 0 }}{{ $top := "" }}
+{{- range $alerts }}{{ $rank := print .Labels.related_check "-" .Annotations.worst }}
+{{- if and .Annotations.first_step (gt $rank $top) }}{{ $main = . }}{{ $top = $rank }}{{ end }}{{ end }}"#;
 
 /// The title of a group. That of an end has only what its alerts have in common, because Alertmanager adds resolved alerts that it
 /// has never sent.
@@ -28,19 +30,19 @@ const TITLE: &str = r#"SELECT
 {{- range stringSlice .redis_owner .redis_environment .cluster }}{{ with . }}{{ $of = print $of ", " . }}{{ end }}{{ end }}
 {{- with $of }}{{ $title = print $title " (" (slice . 2) ")" }}{{ end }}{{ end }}
 {{- print $title ": " (or $about.headline $about.summary $about.description "Several problems.") ESCAPE}}
-{{- if gt (len $alerts) 1 }} ({{ len $alerts }} alerts){{ end }}"#;
+{{- with slice $alerts 1 }} (and {{ len . }} more){{ end }}"#;
 
 /// The text of a group: its main alert, the other alerts, and the links. The finding of a resolved alert is left out if it still has
 /// a step, because it can be advice.
 const TEXT: &str = r#"SELECT
 {{- $a := $main.Annotations }}{{ $text := or $main.Labels.redis_node $main.Labels.instance }}
-{{- if $a.headline }}{{ $text = HEADLINE }}
+{{- if $a.headline }}{{ $text = "" }}{{ if NEEDS_HEADLINE }}{{ $text = print $a.headline " " }}{{ end }}
   {{- if or .Alerts.Firing (not $a.first_step) }}{{ $text = print $text $a.finding (and $a.first_step "\nFirst: ") $a.first_step }}{{ end }}
 {{- else if or .Alerts.Firing (and $main.Labels.check (not (match "`" $a.description))) }}{{ $text = $a.description }}{{ end }}
-{{- range $i, $_ := .Alerts }}
+{{- $last := "" }}{{ range $i, $_ := .Alerts }}{{ $h := .Annotations.headline }}
   {{- if $.CommonLabels.together }}{{ if lt $i 50 }}{{ $text = print $text (or (and $i ", ") "\nClusters: ") .Labels.redis_cluster }}{{ end }}
-  {{- else if and (lt $i 10) (ne .Annotations.description $a.description) }}{{ $text = print $text "\nAlso " .Status " in " (or .Labels.redis_cluster .Labels.instance) }}
-  {{- $text = print $text ": " (or .Annotations.headline (print .Annotations.summary " " .Labels.redis_node)) }}{{ end }}
+  {{- else if and (lt $i 10) (ne (or $h .Annotations.description) (or $a.headline $a.description)) (or (not $h) (ne $h $last)) }}
+  {{- $last = $h }}{{ $text = print $text "\nAlso " .Status " in " (or .Labels.redis_cluster .Labels.instance) ": " (or $h (print .Annotations.summary " " .Labels.redis_node)) }}{{ end }}
 {{- end }}
 {{- $text | reReplaceAll "(?m)^\n| $" "" ESCAPE}}
 LINKS"#;
@@ -83,8 +85,8 @@ struct Format {
     name: &'static str,
     /// What precedes the text.
     start: &'static str,
-    /// The headline at the beginning of the text.
-    headline: &'static str,
+    /// The condition under which the title lacks the headline, so that the text begins with it.
+    needs_headline: &'static str,
     /// The parts of the pipeline that escapes the text.
     escapes: &'static [&'static str],
     /// Begins the line with the links.
@@ -96,34 +98,28 @@ struct Format {
 const PLAIN: Format = Format {
     name: "email.text",
     start: "",
-    headline: r#"print $a.headline " ""#,
+    needs_headline: "not (or .Alerts.Firing .CommonAnnotations.headline)",
     escapes: &[],
     before_links: "",
     link: r#"NAME: URL{{ "\n" }}"#,
 };
 
-/// The headline for a text right below its title: only if that title lacks it.
-const BELOW_TITLE: &str =
-    r#"or (and (not .Alerts.Firing) (not .CommonAnnotations.headline) (print $a.headline " ")) """#;
+/// Whether the names and the headline are so long that [`SHORT_TITLE`] may cut them.
+const MAY_BE_CUT: &str = "gt (len (print $a.headline $main.Labels.redis_cluster $main.Labels.redis_owner \
+    $main.Labels.redis_environment $main.Labels.cluster)) 103";
 
 const TEXTS: [Format; 6] = [
-    Format {
-        name: "slack.text",
-        headline: BELOW_TITLE,
-        escapes: &[SLACK_PROSE, ENTITIES],
-        link: "<URL|NAME>   ",
-        ..PLAIN
-    },
+    Format { name: "slack.text", escapes: &[SLACK_PROSE, ENTITIES], link: "<URL|NAME>   ", ..PLAIN },
     Format {
         name: "pagerduty.text",
         // Alertmanager 0.30 and later turn a detail into an object if it is YAML. After a line without a colon it is none.
         start: "{{- len .Alerts.Firing }} firing, {{ len .Alerts.Resolved }} resolved{{ \"\\n\" }}\n",
         ..PLAIN
     },
-    Format { name: "opsgenie.text", escapes: &[TAGS], ..PLAIN },
+    Format { name: "opsgenie.text", needs_headline: MAY_BE_CUT, escapes: &[TAGS], ..PLAIN },
     Format {
         name: "teams.text",
-        headline: BELOW_TITLE,
+
         escapes: &[MARKDOWN, PARAGRAPHS],
         before_links: "\n",
         link: r#"[NAME](URL){{ "\n\n" }}"#,
@@ -145,7 +141,7 @@ fn format_text(format: &Format) -> String {
             .concat()
             .replace("ANNOTATION", annotation);
     }
-    let text = TEXT.replace("SELECT", SELECT).replace("HEADLINE", format.headline);
+    let text = TEXT.replace("SELECT", SELECT).replace("NEEDS_HEADLINE", format.needs_headline);
     format.start.to_owned()
         + &text.replace("ESCAPE", &format.escapes.concat()).replace("LINKS", links.trim_end())
 }

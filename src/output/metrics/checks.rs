@@ -77,13 +77,16 @@ pub(super) static METRICS: &[Metric] = &[
         "1 for up to 100 alerts that are due, first for those that no other alert inhibits. The labels headline, finding and \
          first_step are the parts of a message. The label text has the problem and the first repair steps, and more_steps has \
          the next steps. Each label has at most 1000 bytes, and changes at most once a minute while the problem lasts. After \
-         that, the text tells its end, until three minutes after the alert",
+         that, the text tells its end, until three minutes after the alert. The label worst is true for the worst due alert of \
+         each check",
         ClusterBy(&TEXT_LABELS, |result, emit| {
             for Alert { check, place, message, .. } in &result.alerts {
                 let Some(message) = message else { continue };
                 let (Message { headline, finding, first_step, .. }, (text, more)) =
                     (&**message, message.split_text());
-                let values = [*check, &place.shard, &place.node, text, more, headline, finding, first_step];
+                let worst = if message.is_worst { "true" } else { "" };
+                let values =
+                    [*check, &place.shard, &place.node, text, more, headline, finding, first_step, worst];
                 emit(&Vec::from_iter(zip(TEXT_LABELS, values)), SampleValue::Uint(1));
             }
         }),
@@ -95,8 +98,17 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
-const TEXT_LABELS: [&str; 8] =
-    ["check", "redis_shard", "redis_node", "text", "more_steps", "headline", "finding", "first_step"];
+const TEXT_LABELS: [&str; 9] = [
+    "check",
+    "redis_shard",
+    "redis_node",
+    "text",
+    "more_steps",
+    "headline",
+    "finding",
+    "first_step",
+    "worst",
+];
 
 /// The labels of an alert. The alert rules match the series of both metrics by them.
 const ALERT_LABELS: [&str; 5] = ["check", "priority", "severity", "redis_shard", "redis_node"];

@@ -38,7 +38,7 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "node_memory_fragmentation_bytes",
-        "Memory lost to fragmentation: rediscluster_node_memory_rss_bytes - \
+        "Memory wasted by fragmentation: rediscluster_node_memory_rss_bytes - \
          rediscluster_node_memory_used_bytes",
         from_info_signed("mem_fragmentation_bytes"),
     ),

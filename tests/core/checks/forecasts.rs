@@ -185,7 +185,7 @@ fn after_sync(limits: &str, settings: &[(&str, &str, &str)]) -> CheckedPoll {
 fn next_full_sync_fails_if_its_writes_exceed_the_buffer() {
     assert_eq!(
         after_sync("256000000 0 0", &[]).finding(DAYS).summary,
-        "The next full sync of 10.0.0.1:6379 will fail: it takes 6 min at 2.0 MB/s of writes, and the buffer holds 256.0 MB."
+        "The next full sync of 10.0.0.1:6379 will fail. It takes 6 min at 2.0 MB/s of writes, and the buffer holds 256.0 MB."
     );
     assert_summary(&after_sync("0 500000000 60", &[]), DAYS, "holds 600.0 MB");
     assert!(after_sync("800000000 610000000 60", &[]).is_clear(DAYS));

@@ -31,3 +31,4 @@ mod settings;
 mod slots;
 mod steps;
 mod timeline;
+mod worst_findings;

@@ -17,10 +17,14 @@ const OUTPUTS: [(&str, &str, &str); 5] = [
     (
         PRIMARY_DOWN,
         "P1 slots_uncovered replicas_missing node_unreachable",
-        "0-5460: no node that redis-cli has checked",
+        "No node that redis-cli has checked is the owner of 0-5460",
     ),
-    (SLOTS_DELETED, "P1 slots_uncovered slot_maps_disagree", "384 slots uncovered (2.3 %), 16000-16383"),
-    (OPEN_SLOTS, "P2 migration_stalled", "Open slots (12000-12001)"),
+    (
+        SLOTS_DELETED,
+        "P1 slots_uncovered slot_maps_disagree",
+        "384 slots uncovered (2.3 %). No node that redis-cli has checked is the owner of 16000-16383",
+    ),
+    (OPEN_SLOTS, "P2 migration_stalled", "Open slots: 12000-12001."),
 ];
 
 #[test]
@@ -60,7 +64,7 @@ fn output_that_ends_before_its_result_is_not_ok() {
 #[test]
 fn two_primaries_with_the_same_slots_are_a_split_brain() {
     let text = HEALTHY.replace("[5461-10921] (5461 slots)", "[5451-10921] (5471 slots)");
-    judge(&text).assert_outline("P1 split_brain").assert_says("10 slots, 5451-5460");
+    judge(&text).assert_outline("P1 split_brain").assert_says("10 slots. The owners of 5451-5460");
 }
 
 #[test]

@@ -51,7 +51,7 @@ fn one_node_table_shows_failed_and_suspected_nodes() {
     }
     let report = judge(&dead_shard());
     assert_eq!(report.findings()[0]["subject"]["slots"], "0-5460");
-    report.assert_says("192.0.2.1:6379 is flagged as FAIL, and its replica 192.0.2.4:6379 too");
+    report.assert_says("192.0.2.1:6379 is flagged as FAIL: 33 % of the slots are uncovered. Its replica 192.0.2.4:6379 is flagged as FAIL, too");
 }
 
 #[test]

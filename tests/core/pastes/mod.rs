@@ -15,6 +15,7 @@ use serde_json::Value as Json;
 
 use crate::common::captures;
 use crate::common::plurals::assert_singular_after_one;
+use crate::common::scenario::headlines::assert_headlines_follow_the_rules;
 
 /// The rows of a healthy cluster, with letters for ids: the primaries `a`, `b`, `c` and their replicas `d`, `e`, `f`.
 const HEALTHY: [&str; 6] = [
@@ -80,7 +81,10 @@ struct Report {
 
 fn try_to_judge(text: &str) -> Option<PasteResult> {
     let text = PastedText { name: "paste".to_owned(), bytes: text.into() };
-    judge_texts(&AnalysisSettings::default(), vec![text]).ok()
+    let judged = judge_texts(&AnalysisSettings::default(), vec![text]).ok()?;
+
+    assert_headlines_follow_the_rules(&judged.result);
+    Some(judged)
 }
 
 fn judge(text: &str) -> Report {

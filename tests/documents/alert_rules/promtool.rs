@@ -13,14 +13,14 @@ pub(crate) fn health_tests() -> String {
         series += &format!(
             r#"
       - {{ series: 'rediscluster_alert{{{labels},priority="{priority}",severity="{severity}"}}', values: 1 0 }}
-      - {{ series: 'rediscluster_alert_text{{{labels},text="About {code}.",headline="H.",finding="F.",first_step="S."}}', values: 1 stale }}"#
+      - {{ series: 'rediscluster_alert_text{{{labels},text="About {code}.",headline="H.",finding="F.",first_step="S.",worst="true"}}', values: 1 stale }}"#
         );
         cases += &format!(
             r#"
       - {{ eval_time: 1m, alertname: {name}, exp_alerts: [] }}
       - {{ eval_time: 0m, alertname: {name}, exp_alerts: [{{
           exp_labels: {{ redis_cluster: orders, check: {code}, priority: {priority}, severity: {severity} }},
-          exp_annotations: {{ summary: {summary:?}, description: "orders: About {code}.", headline: H., finding: F., first_step: S.,
+          exp_annotations: {{ summary: {summary:?}, description: "orders: About {code}.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/{code}", status_url: "http://rce:19121/clusters/orders" }} }}] }}"#
         );
     }

@@ -61,6 +61,9 @@ fn convert_alert(due: &Alert, exporter: &str) -> Value {
     alert["annotations"]["headline"] = json!(message.headline);
     alert["annotations"]["finding"] = json!(message.finding);
     alert["annotations"]["first_step"] = json!(message.first_step);
+    if message.is_worst {
+        alert["annotations"]["worst"] = json!("true");
+    }
     alert
 }
 
@@ -172,7 +175,7 @@ fn large_group_stays_within_the_limits_and_has_one_whole_step() {
     for alertmanager in start_alertmanagers() {
         for (service, message) in alertmanager.send(&alerts) {
             let (title, text) = (&message.title, unescape(service, &message));
-            let is_cut_after_word = title.ends_with(":6379… (30 alerts)") && title.chars().count() <= 130;
+            let is_cut_after_word = title.ends_with(":6379… (and 29 more)") && title.chars().count() <= 130;
             assert_eq!(is_cut_after_word, service == "opsgenie", "{message:#?}");
             assert!(service == "email" || (title.len() <= 1024 && message.text.len() < 8000), "{message:#?}");
             let plain = text.split("text/html").next().unwrap();
@@ -218,7 +221,7 @@ fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_me
                 _ => "<a>",
             };
             assert!(
-                service == "email" || message.title == format!("P1 ({owner}, test): {cause} (200 alerts)"),
+                service == "email" || message.title == format!("P1 ({owner}, test): {cause} (and 199 more)"),
                 "{message:#?}"
             );
             assert!(

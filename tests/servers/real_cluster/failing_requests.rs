@@ -66,7 +66,7 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
     assert_eq!(cluster.cli(locked, &["ACL", "DELUSER", "app"]), "1");
     assert_eq!(cluster.cli(without_function, &["FUNCTION", "FLUSH"]), "OK");
     let expected = [
-        format!("commands_refused: Applications are locked out: {locked} has refused"),
+        format!("commands_refused: Applications are locked out on {locked} ("),
         format!("requests_failing: Every FCALL on {without_function} has failed with ERR"),
     ];
     await_that("both faults are reported", || {

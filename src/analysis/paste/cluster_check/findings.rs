@@ -8,6 +8,7 @@ use super::{CheckedNode, Report};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::finding::EvidenceValue::Count;
 use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding, Subject, role, situation};
+use rce_cluster::model::formats::join_first;
 use rce_cluster::model::plural::{choose_form, format_count};
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::checks::{
@@ -66,19 +67,22 @@ pub(in crate::paste) fn count_owners_of_all_slots(report: &Report) -> Option<usi
 
 fn find_empty_cluster(report: &Report) -> Decision {
     let has_lost_nodes = !report.unreachable.is_empty() || report.nodes.iter().any(|node| !node.is_primary);
-    let summary = format!(
+    let headline = format!(
         "redis-cli has found {}, and no slot is assigned to a node.",
         format_count(report.nodes.len(), "node")
     );
     let is_empty = report.has_all_nodes() && !has_lost_nodes && list_owners(report).next().is_none();
-    is_empty.then(|| vec![Finding::new(Subject::cluster(), summary)])
+    is_empty.then(|| vec![Finding::new(Subject::cluster(), headline)])
 }
 
 fn find_several_owners(report: &Report) -> Decision {
     let slots = report.with_several_owners.non_empty()?;
-    let summary =
-        format!("Several primaries claim {} or have keys there: {slots}.", format_count(slots.len(), "slot"));
-    Some(vec![Finding::new(Subject { slots: Some(slots), ..Subject::cluster() }, summary)])
+    let headline =
+        format!("Several primaries claim {} or have keys there.", format_count(slots.len(), "slot"));
+    let details = format!("Slots: {slots}.");
+    Some(vec![
+        Finding::new(Subject { slots: Some(slots), ..Subject::cluster() }, headline).with_details(details),
+    ])
 }
 
 fn find_uncovered_slots(report: &Report) -> Decision {
@@ -87,25 +91,25 @@ fn find_uncovered_slots(report: &Report) -> Decision {
         return Some(Vec::new());
     }
     let missing = missing.non_empty().filter(|_| report.has_all_nodes());
-    let mut summary = match &missing {
-        Some(slots) => format!(
-            "{} uncovered ({:.1} %), {slots}",
-            format_count(slots.len(), "slot"),
-            slots.share() * 100.0
-        ),
-        None => "Slots are uncovered".to_owned(),
+    let headline = match &missing {
+        Some(slots) => {
+            format!("{} uncovered ({:.1} %).", format_count(slots.len(), "slot"), slots.share() * 100.0)
+        }
+        None => "Slots are uncovered.".to_owned(),
     };
-    summary += ": no node that redis-cli has checked is the owner.";
+
+    let which = missing.as_ref().map(|slots| format!(" of {slots}")).unwrap_or_default();
+    let mut details = format!("No node that redis-cli has checked is the owner{which}.");
     let orphans = list_orphans(report);
     if !orphans.is_empty() {
         let verb = choose_form(orphans.len(), "follows a primary", "follow primaries");
         let copies = choose_form(orphans.len(), "copy", "copies");
-        summary += &format!(
+        details += &format!(
             " {} {verb} that redis-cli did not find, and may have the only {copies} of the keys. Do not restart or reset a replica.",
             orphans.iter().join(", ")
         );
     }
-    summary += match report.unreachable.is_empty() {
+    details += match report.unreachable.is_empty() {
         true if report.has_all_nodes() && report.nodes.len() == 1 => " The node knows no other working node.",
         true => " There is no owner, or the owner is flagged as FAIL.",
         false => {
@@ -113,7 +117,8 @@ fn find_uncovered_slots(report: &Report) -> Decision {
         }
     };
     let subject = Subject { slots: missing.clone(), ..Subject::cluster() };
-    let finding = Finding::new(subject, summary).with_optional_evidence("slots", missing);
+    let finding =
+        Finding::new(subject, headline).with_details(details).with_optional_evidence("slots", missing);
     let finding = finding.with_list("replicas_without_primary", orphans);
     Some(vec![finding.with_list("not_reached", report.unreachable.iter().sorted().dedup())])
 }
@@ -142,30 +147,41 @@ fn find_split_brain(report: &Report) -> Decision {
     }
     let claiming = list_owners(report).filter(|(_, slots)| !slots.is_disjoint(&shared));
     let claiming = claiming.map(|(node, _)| &node.address).collect_vec();
-    let summary = format!(
-        "Split brain: several primaries claim {}, {shared}: {}. A failover or a migration during the run of redis-cli looks the same.",
-        format_count(shared.len(), "slot"),
+    let headline = format!("Split brain: several primaries claim {}.", format_count(shared.len(), "slot"));
+    let details = format!(
+        "The owners of {shared} are {}. A failover or a migration during the run of redis-cli looks the same.",
         claiming.iter().join(", ")
     );
-    Some(vec![Finding::new(Subject::slots(shared.clone(), claiming), summary).with_evidence("slots", shared)])
+    Some(vec![
+        Finding::new(Subject::slots(shared.clone(), claiming), headline)
+            .with_details(details)
+            .with_evidence("slots", shared),
+    ])
 }
 
 /// redis-cli leaves out a node that replies and is flagged as FAIL, and people leave out errors. So no report clears this check.
 fn find_unreachable_nodes(report: &Report) -> Decision {
     let nodes = report.unreachable.iter().sorted().dedup().collect_vec();
-    let summary = format!(
-        "No reply from {}. {} down, or only the host of redis-cli cannot reach {}.",
-        nodes.iter().join(", "),
-        choose_form(nodes.len(), "This node is", "These nodes are"),
-        choose_form(nodes.len(), "it", "them")
-    );
-    (!nodes.is_empty()).then(|| vec![Finding::new(Subject::nodes(nodes), summary)])
+    let headline = format!("No reply from {}.", join_first(&nodes, 1));
+    let who = match nodes[..] {
+        [_] => "This node is".to_owned(),
+        _ => format!("{} are", nodes.iter().join(", ")),
+    };
+    let them = choose_form(nodes.len(), "it", "them");
+    let details = format!("{who} down, or only the host of redis-cli cannot reach {them}.");
+    (!nodes.is_empty()).then(|| vec![Finding::new(Subject::nodes(nodes), headline).with_details(details)])
 }
 
 fn find_disagreement(report: &Report) -> Decision {
-    const SUMMARY: &str = "Slot maps differ: redis-cli reports that the nodes do not agree about the owners of the slots. That is normal \
-                           for some seconds after a failover or a migration. CLUSTER NODES of all nodes shows the difference.";
-    Some(Vec::from_iter((!report.do_nodes_agree?).then(|| Finding::new(Subject::cluster(), SUMMARY))))
+    if report.do_nodes_agree? {
+        return Some(Vec::new());
+    }
+
+    let headline =
+        "Slot maps differ: redis-cli reports that the nodes do not agree about the owners of the slots.";
+    let details = "That is normal for some seconds after a failover or a migration. CLUSTER NODES of all nodes shows \
+        the difference.";
+    Some(vec![Finding::new(Subject::cluster(), headline).with_details(details)])
 }
 
 /// redis-cli does not show atomic migrations, so no report clears this check.
@@ -179,17 +195,19 @@ fn find_open_slots(report: &Report) -> Decision {
         let own = states.clone().filter(|((is_importing, _), _)| *is_importing == wanted);
         EvidenceValue::map(own.map(|((_, address), slots)| (address, slots.clone())))
     });
-    let slots = if open.is_empty() { String::new() } else { format!(" ({open})") };
-    let summary = format!(
-        "Open slots{slots}: a migration has begun and has not ended. It has stalled, unless a resharding is running. Then a second run \
-         of redis-cli shows other slots."
+    let slots = if open.is_empty() { String::new() } else { format!("Open slots: {open}. ") };
+    let headline = "A slot migration has begun and has not ended.";
+    let details = format!(
+        "{slots}The migration has stalled, unless a resharding is running. Then a second run of redis-cli shows \
+         other slots."
     );
     let subject = Subject {
         slots: open.non_empty(),
         ..Subject::nodes(states.map(|((_, address), _)| address).sorted().dedup())
     };
     Some(vec![
-        Finding::new(subject, summary)
+        Finding::new(subject, headline)
+            .with_details(details)
             .with_evidence("migrating", migrating)
             .with_evidence("importing", importing),
     ])
@@ -209,12 +227,12 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
         if replicas >= wanted {
             continue;
         }
-        let summary = format!(
+        let headline = format!(
             "redis-cli has found {} of primary {}, expected at least {wanted}.",
             format_count(replicas, "replica"),
             owner.address
         );
-        let finding = Finding::new(Subject::nodes([&owner.address]), summary);
+        let finding = Finding::new(Subject::nodes([&owner.address]), headline);
         findings.push(
             finding.with_evidence("wanted", Count(wanted as u64)).with_evidence("slots", slots.clone()),
         );

@@ -26,7 +26,14 @@ pub enum EvictionCause {
 impl EvictionCause {
     /// A sentence without its full stop about a node that has evicted this share of its keys.
     pub fn describe(self, node: &str, share: f32) -> String {
-        let reason = match self {
+        let share = format_percent(f64::from(share));
+        format!("{share} of the keys evicted by {node}, because {}", self.describe_reason())
+    }
+
+    /// The words that follow "because".
+    #[doc(hidden)]
+    pub fn describe_reason(self) -> String {
+        match self {
             Self::Buffers { kind, bytes: Some(bytes) } => {
                 format!("{} grew to {}", kind.describe(), format_bytes(bytes))
             }
@@ -43,8 +50,7 @@ impl EvictionCause {
             Self::Unknown => {
                 "buffers of clients, a script or a big key filled its memory between two polls".to_owned()
             }
-        };
-        format!("{} of the keys evicted by {node}, because {reason}", format_percent(f64::from(share)))
+        }
     }
 
     /// Its name in JSON: the kind of buffer, `maxmemory`, `larger_values` or `unknown`.

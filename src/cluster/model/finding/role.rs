@@ -69,7 +69,7 @@ pub const NOT_RESTORED: &str = "NOT_RESTORED";
 /// The role of a fragmented node on which active defragmentation is turned off.
 pub const OFF: &str = "OFF";
 
-/// The role of a node that has lost memory outside the allocator.
+/// The role of a node that has wasted memory outside the allocator.
 pub const OUTSIDE: &str = "OUTSIDE";
 
 /// The role of the primaries that own the slots of a finding, or have owned them.
@@ -141,7 +141,7 @@ pub const UNDECIDED: &str = "UNDECIDED";
 /// The role of replicas for which the primaries do not vote, although they reach them.
 pub const UNELECTABLE: &str = "UNELECTABLE";
 
-/// The role of a node that does not report where its lost memory is.
+/// The role of a node that does not report where its wasted memory is.
 pub const UNLOCATED: &str = "UNLOCATED";
 
 /// The role of a node with memory that active defragmentation cannot move.

@@ -58,19 +58,24 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let (peers, rows): (Vec<_>, Vec<_>) = find_port_zero(context.view, owner).into_iter().unzip();
     let announced = rows.first().filter(|_| !owner.is_failed)?.address.as_ref()?;
-    let summary = format!(
-        "Address lost: {} the clients of {} to {announced}. {} primary announces port 0, as it does with \
-         only a TLS port and tls-cluster no.",
+    let headline = format!(
+        "Address lost: {} the clients of {} to {announced}.",
         format_count_with(peers.len(), "peer redirects", "peers redirect"),
-        format_count(owner.slots.len(), "slot"),
+        format_count(owner.slots.len(), "slot")
+    );
+    let details = format!(
+        "{} primary announces port 0, as it does with only a TLS port and tls-cluster no.",
         choose_form(owner.slots.len(), "Its", "Their")
     );
-    Some(WrongAddress::from_port_zero(announced, owner).describe(start_finding(owner, &peers, summary)))
+
+    let finding = start_finding(owner, &peers, headline).with_details(details);
+    Some(WrongAddress::from_port_zero(announced, owner).describe(finding))
 }
 
 /// A finding about one owner. `peers` are those that direct its clients to the wrong place.
-fn start_finding(owner: &Member, peers: &[&Member], summary: String) -> Finding {
-    Finding::new(Subject::node(owner), summary)
+fn start_finding(owner: &Member, peers: &[&Member], headline: String) -> Finding {
+    Finding::new(Subject::node(owner), headline)
+        .with_magnitude(owner.slots.share())
         // Two nodes can announce one address.
         .with_nodes(role::NODE, [owner])
         .with_impact(Impact::on_new_clients(&owner.slots))
@@ -91,24 +96,29 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
         return None;
     }
     let (label, slots) = (&owner.label, format_count(owner.slots.len(), "slot"));
-    let summary = match &wrong {
-        Some(WrongAddress { announced, replies_at: Some(target), .. }) => format!(
-            "Address lost: the primary of {slots} announces {announced}, where clients do not reach it. It replies at \
-             {target}."
-        ),
-        Some(WrongAddress { announced, .. }) => format!(
-            "Address lost: the primary of {slots} announces {announced}, where connections are refused. The server runs: \
-             its peers are connected to it."
-        ),
+    let headline = match &wrong {
+        Some(wrong) => format!("Address lost: the primary of {slots} announces {}.", wrong.announced),
         None => format!(
-            "Address lost: {} of {} {} no address of {label} and {} clients of its {slots} to port 0.",
+            "Address lost: {} of {} {} no address of {label}.",
             peers.len(),
             format_count(context.view.peer_rows(owner.id).count(), "peer"),
-            choose_form(peers.len(), "has", "have"),
-            choose_form(peers.len(), "redirects", "redirect"),
+            choose_form(peers.len(), "has", "have")
         ),
     };
-    let finding = start_finding(owner, &peers, summary);
+    let details = match &wrong {
+        Some(WrongAddress { replies_at: Some(target), .. }) => {
+            format!("Clients do not reach it there. It replies at {target}.")
+        }
+        Some(_) => {
+            "There, connections are refused. The server runs: its peers are connected to it.".to_owned()
+        }
+        None => format!(
+            "{} clients of its {slots} to port 0.",
+            choose_form(peers.len(), "That peer redirects", "They redirect")
+        ),
+    };
+
+    let finding = start_finding(owner, &peers, headline).with_details(details);
     if let Some(wrong) = wrong {
         return Some(wrong.describe(finding));
     }
@@ -128,14 +138,14 @@ fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
     let guide = first.peers.first()?;
     let names = moved.iter().filter_map(|node| node.member.replies_at()).collect_vec();
     let nodes = format_count_with(moved.len(), "live node at an old address", "live nodes at old addresses");
-    let summary = format!(
-        "Address lost: peers look for {nodes}, and the cluster cannot recover without help: {}.",
-        names.iter().join(", ")
-    );
+    let headline = format!("Address lost: peers look for {nodes}.");
+    let details = format!("The cluster cannot recover without help: {}.", names.iter().join(", "));
     let addresses =
         moved.iter().map(|node| format!("{} at {}", node.outdated, format_count(node.peers.len(), "peer")));
     let others = moved.iter().filter(|node| node.peers.iter().any(|peer| peer.id == guide.id));
-    let finding = Finding::new(Subject::cluster(), summary)
+    let finding = Finding::new(Subject::cluster(), headline)
+        .with_details(details)
+        .with_magnitude(1.0)
         .in_situation("nodes_at_new_addresses")
         .with_nodes("GUIDE", [*guide])
         .with_nodes("MOVED", others.map(|node| node.member))
@@ -145,13 +155,16 @@ fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
 
 fn describe_dead_end(DeadEnd { directing, owners, description }: DeadEnd<'_>) -> Finding {
     let slots = SlotSet::union_of(owners.iter().map(|owner| &owner.slots));
-    let summary = format!(
-        "Redirects lead nowhere: by {} {ENDPOINT_TYPE}, {} the clients of {} to {description}.",
+    let headline =
+        format!("Redirects lead nowhere for the clients of {}.", format_count(slots.len(), "slot"));
+    let details = format!(
+        "By {} {ENDPOINT_TYPE}, {} them to {description}.",
         choose_form(directing.len(), "its", "their"),
-        format_count_with(directing.len(), "node sends", "nodes send"),
-        format_count(slots.len(), "slot")
+        format_count_with(directing.len(), "node sends", "nodes send")
     );
-    Finding::new(Subject::cluster(), summary)
+    Finding::new(Subject::cluster(), headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
         .in_situation("wrong_endpoint_type")
         .with_impact(Impact::on_new_clients(&slots))
         .with_evidence("slots", slots)

@@ -39,11 +39,11 @@ fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
     });
     let (_, name) = endpoints.first()?;
     let slots = SlotSet::union_of(endpoints.iter().map(|(owner, _)| &owner.slots));
-    let summary = format!(
-        "Clients of {} are sent to host names that the exporter cannot resolve, such as {name}.",
-        format_count(slots.len(), "slot")
-    );
-    let finding = Finding::new(Subject::cluster(), summary)
+    let count = format_count(slots.len(), "slot");
+    let headline = format!("Clients of {count} are sent to host names that the exporter cannot resolve.");
+    let details = format!("One of these names is {name}.");
+    let finding = Finding::new(Subject::cluster(), headline)
+        .with_details(details)
         .with_word("HOSTNAME", quote_for_shell(name))
         .with_evidence("slots", slots)
         .with_map("names", endpoints);

@@ -58,12 +58,14 @@ pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> O
     let difference = find_difference(context.view, owner)?;
     let ((kind, what), Difference { own, peer, row, at_peer }) =
         (judge(context, owner, &difference)?, difference);
-    let summary = format!(
-        "Address lost: the primary at {at_peer} calls itself {own}, {what}. Clients that get their map of slots from it look for its \
-         {} there.",
+    let headline = format!("Address lost: the primary at {at_peer} calls itself {own}.");
+    let details = format!(
+        "That is {what}. Clients that get their map of slots from it look for its {} there.",
         format_count(owner.slots.len(), "slot")
     );
-    let finding = Finding::new(Subject::node(owner), summary)
+    let finding = Finding::new(Subject::node(owner), headline)
+        .with_details(details)
+        .with_magnitude(owner.slots.share())
         .in_situation("own_address_is_wrong")
         .with_impact(Impact::on_new_clients(&owner.slots))
         .with_evidence("id", owner.id.to_string())

@@ -33,8 +33,7 @@ fn evaluate_exporter_certificate(context: &Context<'_>, limit: f64) -> Option<Ch
     if remaining >= limit {
         return Some(Clear);
     }
-    let summary = format!("Certificate of the exporter {}.", describe_expiry(remaining, limit));
-    let finding = Finding::new(Subject::cluster(), summary)
+    let finding = start_finding(Subject::cluster(), "the exporter", remaining, limit)
         .with_evidence("certificate", "exporter")
         .with_evidence("remaining", Seconds(remaining))
         .with_evidence("limit", Seconds(limit))
@@ -43,12 +42,15 @@ fn evaluate_exporter_certificate(context: &Context<'_>, limit: f64) -> Option<Ch
     Some(finding.into())
 }
 
-fn describe_expiry(remaining: f64, limit: f64) -> String {
-    if remaining > 0.0 {
-        format!("expires in {}, less than {}", format_seconds(remaining), format_seconds(limit))
+fn start_finding(subject: Subject, holder: &str, remaining: f64, limit: f64) -> Finding {
+    let finding = if remaining > 0.0 {
+        Finding::new(subject, format!("Certificate of {holder} expires in {}.", format_seconds(remaining)))
+            .with_details(format!("It is valid for less than {}.", format_seconds(limit)))
     } else {
-        "has expired".to_owned()
-    }
+        Finding::new(subject, format!("Certificate of {holder} has expired."))
+    };
+
+    finding.with_magnitude(limit / remaining.max(1.0))
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckState {
@@ -69,9 +71,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         return Clear;
     }
     let label = &node.member.label;
-    let summary = format!("Certificate of {label} ({usage}) {}.", describe_expiry(remaining, limit));
+    let finding = start_finding(Subject::node(node.member), &format!("{label} ({usage})"), remaining, limit);
     let caused_by = (usage == "server" && remaining <= 0.0).then_some("connections_refused");
-    Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
+    Finding { caused_by, ..finding }
         .with_evidence("certificate", usage)
         .with_evidence("remaining", Seconds(remaining))
         .with_evidence("limit", Seconds(limit))

@@ -39,9 +39,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// The finding for a node that rejected the exporter's own connection.
 fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let error = member.query_error().filter(|_| member.error_cause() == Some(ErrorCause::ConnectionLimit))?;
-    let summary =
+    let headline =
         format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
-    let finding = Finding::new(Subject::node(member), summary).with_evidence("error", error.to_string());
+    let finding = Finding::new(Subject::node(member), headline)
+        .with_magnitude(1.0)
+        .with_evidence("error", error.to_string());
     Some(describe_full_node(context, finding, member))
 }
 
@@ -95,25 +97,27 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
         _ => {}
     }
-    let mut summary =
+    let mut headline =
         format!("{in_use} of {limit} connections of {node} are in use ({:.0} %)", share * 100.0);
-    if is_near {
-        summary.push_str(&format!(", more than {:.0} %", allowed * 100.0));
-    }
     if let Some(rejected) = rejected.filter(|rejected| *rejected > 0.0) {
-        summary.push_str(&format!(", and it rejects {rejected:.1}/s"));
-        if !is_near {
-            summary.push_str(": in short peaks, or in protected mode");
-        }
+        headline += &format!(", and it rejects {rejected:.1}/s");
     }
-    summary.push('.');
+    headline.push('.');
+
+    let mut details = if is_near {
+        format!("That is more than {:.0} %.", allowed * 100.0)
+    } else {
+        "It does so in short peaks, or in protected mode.".to_owned()
+    };
     for (count, what) in [(bus, "links of the cluster bus"), (replicas, "replicas")] {
         if count as f64 > in_use as f64 * NAMED_SHARE {
-            summary += &format!(" {count} of them are {what}.");
+            details += &format!(" {count} of them are {what}.");
         }
     }
     let is_harmless = rejected.is_none_or(|rejected| rejected <= 0.0) && in_use < limit;
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude((share - allowed).max(0.0))
         .with_fluctuation(is_harmless.then_some(Gauge))
         .with_evidence("connections", Count(in_use))
         .with_evidence("maxclients", Count(maxclients))

@@ -20,10 +20,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("the counters of {node} cannot be compared with an earlier poll"));
     };
     if evicted > 0.0 {
-        let summary = format!(
+        let headline = format!(
             "{evicted:.2} connections/s closed by {node}: their buffers exceed its maxmemory-clients."
         );
-        return Finding::new(Subject::node(node.member), summary)
+        return Finding::new(Subject::node(node.member), headline)
+            .with_magnitude(evicted)
             .in_situation("buffers_exceed_the_limit")
             .with_evidence("evicted", PerSecond(evicted))
             .with_optional_evidence("limit", node.setting("maxmemory-clients"))
@@ -32,14 +33,15 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if let Some(closed) =
         context.rate_of_last_minute(node, Counter::BufferDisconnections).filter(|closed| *closed > 0.0)
     {
-        let summary = format!(
-            "{closed:.2} connections/s closed by {node}: their replies or requests exceed the limit of a buffer."
-        );
+        let headline = format!("{closed:.2} connections/s closed by {node}.");
+        let details = "Their replies or requests exceed the limit of a buffer.";
         // Replicas are counted, too.
         return Finding {
             caused_by: Some("resync_loop"),
-            ..Finding::new(Subject::node(node.member), summary)
+            ..Finding::new(Subject::node(node.member), headline)
         }
+        .with_details(details)
+        .with_magnitude(closed)
         .in_situation("one_buffer_exceeds_its_limit")
         .with_evidence("closed", PerSecond(closed))
         .with_optional_evidence("limit", node.setting("client-output-buffer-limit"))
@@ -53,10 +55,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Clear;
     };
-    let summary = format!(
+    let headline = format!(
         "{refused:.1} commands/s refused by replica {node} with MASTERDOWN: it has no link to its primary."
     );
-    Finding::new(Subject::node(node.member), summary)
+    Finding::new(Subject::node(node.member), headline)
+        .with_magnitude(refused)
         .in_situation("replica_has_no_link")
         .with_evidence("refused", PerSecond(refused))
         .into()

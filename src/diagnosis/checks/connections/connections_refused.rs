@@ -73,12 +73,12 @@ fn is_undecided(context: &Context<'_>, owner: &Member) -> bool {
 
 fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let (failure, refusal) = (find_connect_failure(context, owner)?, find_refusal(context, owner)?);
-    let summary = format!(
-        "New clients refused by {owner}, the primary of {}: {}. Only new connections are affected.",
-        format_count(owner.slots.len(), "slot"),
-        describe(refusal)
-    );
-    let finding = Finding::new(Subject::node(owner), summary)
+    let slots = format_count(owner.slots.len(), "slot");
+    let headline = format!("New clients refused by {owner}, the primary of {slots}.");
+    let details = format!("Only new connections are affected: {}.", describe(refusal));
+    let finding = Finding::new(Subject::node(owner), headline)
+        .with_details(details)
+        .with_magnitude(owner.slots.share())
         .with_evidence("error_kind", failure.error.kind())
         .with_evidence("error", failure.error.to_string());
     Some(match refusal {

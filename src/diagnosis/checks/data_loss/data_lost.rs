@@ -33,7 +33,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     // A copy in the memory of a node can vanish at any moment, and one on a silent node when that returns. Backups can wait.
     let owners = owners.sorted_by_cached_key(|(owner, loss)| {
         let copies = find_copies(context, owner, loss);
-        (copies.is_empty(), copies.iter().all(|node| node.keys().is_none()))
+        (
+            copies.is_empty(),
+            copies.iter().all(|node| node.keys().is_none()),
+            std::cmp::Reverse(loss.keys_before),
+        )
     });
     let first_poll = "the first poll does not show how many keys there were before";
     let moved = context.history.moved_losses.iter().map(|loss| build_move_finding(context, loss));
@@ -57,17 +61,16 @@ fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
 fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Finding {
     let keys = owner.count_shard_keys();
     let copies = find_copies(context, owner, loss);
-    let cause = match loss.cause {
-        LossCause::Failover(id) if owner.has_foreign_keys() => {
-            format!(
-                "took over from {} before its first sync, with the keys of another shard",
-                context.label(id)
-            )
-        }
+    let before = loss.keys_before;
+    let (event, origin) = match loss.cause {
+        LossCause::Failover(id) if owner.has_foreign_keys() => (
+            format!("took over from {} before its first sync", context.label(id)),
+            "It came with the keys of another shard. ",
+        ),
         LossCause::Failover(id) => {
-            format!("took over from {} without most of its keys", context.label(id))
+            (format!("took over from {} without most of its keys", context.label(id)), "")
         }
-        LossCause::Restart => "restarted without most of its keys".to_owned(),
+        LossCause::Restart => ("restarted without most of its keys".to_owned(), ""),
     };
     let now = keys.map_or_else(|| "does not reply now".to_owned(), |keys| format!("has {keys} now"));
     let (situation, advice) = match copies.first().map(|member| (member, member.keys())) {
@@ -84,9 +87,10 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
             "no other node of the shard has them, only files or a backup".to_owned(),
         ),
     };
-    let summary =
-        format!("Data lost: {owner} {cause}. It had {} keys and {now}; {advice}.", loss.keys_before);
-    let finding = Finding::new(Subject::node(owner), summary)
+    let headline = format!("Data lost: {owner} {event}.");
+    let details = format!("{origin}It had {before} keys and {now}; {advice}.");
+    let finding = Finding::new(Subject::node(owner), headline)
+        .with_details(details)
         .with_evidence("keys_before", Count(loss.keys_before))
         .with_evidence("slots", owner.slots.clone())
         .with_optional_evidence("keys_now", keys.map(Count))
@@ -119,14 +123,17 @@ fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
         return None;
     }
     let new = context.label(loss.new_primary);
-    let summary = format!(
-        "Data lost: at least {} to {old} {} gone ({}). It accepted them as a primary while {new} did not receive them, and has \
-         copied that node since.",
+    let headline = format!(
+        "Data lost: at least {} to {old} {} gone ({}).",
         format_count(loss.commands, "write"),
         choose_form(loss.commands, "is", "are"),
         format_bytes(loss.bytes)
     );
-    let finding = Finding::new(Subject::node(old), summary)
+    let details = format!(
+        "It accepted them as a primary while {new} did not receive them, and has copied that node since."
+    );
+    let finding = Finding::new(Subject::node(old), headline)
+        .with_details(details)
         .with_evidence("writes_lost", Count(loss.commands))
         .with_evidence("bytes_lost", Bytes(loss.bytes))
         .with_evidence("written_after", context.time(loss.after))
@@ -202,16 +209,13 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         if slots.ranges().len() > 3 { format!("{} slots", slots.len()) } else { format!("slots {slots}") };
     // They may have returned since, or have no owner now.
     let others = owners.iter().filter(|owner| owner.id != *old_owner).join(", ");
-    let moved = if others.is_empty() {
-        format!("left {old_label}")
-    } else {
-        format!("went from {old_label} to {others}")
-    };
-    let summary = format!(
-        "Data lost: {range} {moved} without their keys. There were {keys_before} keys at {when}, and {keys_after} after the \
-         move; {advice}."
+    let target = if others.is_empty() { String::new() } else { format!("They went to {others}. ") };
+    let headline = format!("Data lost: {range} left {old_label} without their keys.");
+    let details = format!(
+        "{target}There were {keys_before} keys at {when}, and {keys_after} after the move; {advice}."
     );
-    Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, summary)
+    Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, headline)
+        .with_details(details)
         .with_evidence("keys_before", Count(*keys_before))
         .with_evidence("slots", slots.clone())
         .with_evidence("held_until", context.time(loss.held_until))

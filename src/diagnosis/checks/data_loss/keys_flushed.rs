@@ -77,13 +77,15 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
         _ => (Subject::nodes(&owners), format!("{} primaries", owners.len())),
     };
     let keys = shards.iter().map(|shard| shard.flush.keys).fold(0, u64::saturating_add);
-    let summary = format!(
-        "Keys flushed: {} removed {} from {emptied}. {}",
+    let headline = format!(
+        "Keys flushed: {} removed {} from {emptied}.",
         shards.iter().map(|shard| shard.flush.command.describe()).sorted().dedup().join(" and "),
         format_count(keys, "key"),
-        describe_place(place, &holders, keys)
     );
-    let finding = Finding::new(subject, summary)
+    let details = describe_place(place, &holders, keys);
+    let finding = Finding::new(subject, headline)
+        .with_details(details)
+        .with_magnitude(keys as f64)
         .in_situation(place.situation())
         .with_map("keys_before", shards.iter().map(|shard| (shard.owner, Count(shard.flush.keys))))
         .with_evidence("at", context.time(first.flush.emptied_at))

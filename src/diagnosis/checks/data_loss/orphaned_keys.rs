@@ -85,13 +85,15 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
         return None;
     }
     let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);
-    let summary = format!(
-        "{} on {node}: no node owns {} {} {slots}.",
-        format_count(keys, "orphaned key"),
+    let headline = format!("{} on {node}.", format_count(keys, "orphaned key"));
+    let details = format!(
+        "No node owns {} {} {slots}.",
         choose_form(keys, "its", "their"),
         choose_form(slots.len(), "slot", "slots")
     );
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(keys as f64)
         .with_evidence("keys", Count(keys))
         .with_evidence("found_in", slots)
         .with_evidence("slots_have_owner", false)
@@ -103,12 +105,13 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
 fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
     let (keys, found_in) = (orphans.keys, &orphans.slots);
     let mut primaries = context.view.primaries().filter(|other| other.id != member.id);
-    let summary = format!(
+    let headline = format!(
         "{} on {member}: it neither owns nor imports {}.",
         format_count(keys, "orphaned key"),
         choose_form(keys, "the slot of this key", "their slots")
     );
-    let finding = Finding::new(Subject::node(member), summary)
+    let finding = Finding::new(Subject::node(member), headline)
+        .with_magnitude(keys as f64)
         .with_evidence("keys", Count(keys))
         .with_evidence("counts_in_a_row", Count(orphans.confirmations.into()))
         .with_evidence("last_counted", context.time(orphans.counted_at))

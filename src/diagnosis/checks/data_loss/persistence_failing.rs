@@ -70,20 +70,27 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Clear;
     }
     let refuses = refuses_writes(node, &failed);
+    let what = failed.join(" and the last ");
     let failure = format!(
-        "last {} failed{}.",
-        failed.join(" and the last "),
+        "last {what} failed{}.",
         if refuses == Some(true) { ", so it refuses writes (MISCONF)" } else { "" }
     );
-    let summary = match &long_save {
-        Some(save) if failed.is_empty() => save.describe(node),
-        Some(save) => format!("{} The {failure}", save.describe(node)),
-        None => format!("Persistence failing on {node}: the {failure}"),
+    let (headline, details) = match &long_save {
+        Some(save) if failed.is_empty() => (save.write_headline(node), save.write_details()),
+        Some(save) => (save.write_headline(node), format!("{} The {failure}", save.write_details())),
+        None if refuses == Some(true) => (
+            format!("Persistence failing on {node}: it refuses writes (MISCONF)."),
+            format!("The last {what} failed."),
+        ),
+        None if failed.len() > 1 => (format!("Persistence failing on {node}."), format!("The {failure}")),
+        None => (format!("Persistence failing on {node}: the {failure}"), String::new()),
     };
     let saved = node.snapshot.last_saved_at();
     // A new AOF replaces one that a failed write may have damaged.
     let has_failed = |is_rdb: bool| failed.iter().any(|what| (*what == "RDB save") == is_rdb);
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(f64::from(refuses == Some(true)))
         .with_list("failed", &failed)
         .with_optional_evidence("refuses_writes", refuses)
         .with_optional_evidence("last_save", saved.map(|saved| EvidenceValue::Time(saved.as_seconds())))

@@ -55,15 +55,22 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
         let old = batch.iter().map(|(_, old, _)| *old).collect_vec();
         let (name, when) = (format!("{} shards", old.len()), view.format_time(batch[0].0));
         let title = format!("Failovers in {name}");
-        let summary =
-            format!("{title} at {when}: replicas took over from {}, which reply now.", join_first(&old, 4));
+        let headline = format!("{title} at {when}.");
+        let details =
+            format!("Replicas took over from {}, which replied again afterwards.", join_first(&old, 4));
         let group = NodeGroup {
             nodes: old.iter().map(|node| node.id).collect(),
             name,
             title,
             ..NodeGroup::default()
         };
-        Finding::join(batch.iter_mut().map(|(.., finding)| &mut **finding).collect(), group, &summary, view);
+        Finding::join(
+            batch.iter_mut().map(|(.., finding)| &mut **finding).collect(),
+            group,
+            &headline,
+            &details,
+            view,
+        );
     }
 }
 
@@ -88,7 +95,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// no handover, so that a handover back to the old primary does not hide its failure.
 fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
     let last = *all.last()?;
-    let mut finding = Finding::new(Subject::shard(&last.shard), describe(context, last))
+    let mut finding = Finding::new(Subject::shard(&last.shard), write_headline(context, last))
+        .with_details(write_details(context, last))
+        .with_magnitude(all.iter().map(|failover| failover.uncovered_seconds).sum())
         .with_evidence("before", &last.old_primary)
         .with_evidence("after", &last.new_primary)
         .with_evidence("at", context.time(last.seen_at))
@@ -96,7 +105,9 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
         .with_evidence("failovers", Count(all.len() as u64));
     if let Some(failover) = all.iter().rfind(|it| !it.is_handover && it.awaited_node.is_none()) {
         if *failover != last {
-            finding.summary += &format!(" {}", describe(context, failover));
+            finding = finding
+                .with_details(write_headline(context, failover))
+                .with_details(write_details(context, failover));
         }
         finding.after_failure = Some((failover.old_primary.clone(), failover.seen_at));
         return Some(choose_steps(context, finding, failover));
@@ -112,34 +123,46 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
     Some(Finding { planning: Planning::Planned, ..finding.in_situation("confirmed_handover") })
 }
 
-fn describe(context: &Context<'_>, failover: &Failover) -> String {
-    let Failover { seen_at, old_primary, new_primary, uncovered_seconds, .. } = failover;
-    let when = format!("at {}", context.view.format_time(*seen_at));
-    let change = format!("{when}: {new_primary} took over from {old_primary}");
+fn write_headline(context: &Context<'_>, failover: &Failover) -> String {
+    let Failover { seen_at, old_primary, new_primary, .. } = failover;
+    let is_decided = failover.awaited_node.is_none();
+    let kind = if failover.is_handover {
+        "Planned handover"
+    } else if is_decided && was_requested(context, failover) && !find_restarts(context, failover).is_empty() {
+        "Failover on request"
+    } else {
+        "Failover"
+    };
+
+    format!("{kind} at {}: {new_primary} took over from {old_primary}.", context.view.format_time(*seen_at))
+}
+
+fn write_details(context: &Context<'_>, failover: &Failover) -> String {
     if failover.is_handover {
-        return format!("Planned handover {change}, as requested with CLUSTER FAILOVER.");
+        return "It was requested with CLUSTER FAILOVER.".to_owned();
     }
     if failover.awaited_node.is_some() {
-        return format!("Failover {change}; it may be a planned handover.");
+        return "It may be a planned handover.".to_owned();
     }
-    let impact = if *uncovered_seconds > 0.0 {
-        format!("its slots had no live owner for up to {}", format_seconds(*uncovered_seconds))
+
+    let impact = if failover.uncovered_seconds > 0.0 {
+        format!("Its slots had no live owner for up to {}", format_seconds(failover.uncovered_seconds))
     } else {
-        "its slots had a live owner in every poll".to_owned()
+        "Its slots had a live owner in every poll".to_owned()
     };
     let restarts = Restarts::new(find_restarts(context, failover));
     let stall = find_explaining_stall(context, failover);
     let mut text = match restarts {
         Some(restarts) if was_requested(context, failover) => {
-            format!("Failover on request {change}; {impact}. Then {}.", restarts.describe_without_cause())
+            format!("{impact}. Then {}.", restarts.describe_without_cause())
         }
         Some(restarts) => {
             let (cause, process) = (restarts.describe(), restarts.describe_process());
-            format!("Failover {when}: {new_primary} took over, and {cause}; {impact}.{process}")
+            format!("{impact}. {cause}.{process}")
         }
         None => {
             let work = describe_last_work(context, failover).filter(|_| stall.is_none());
-            format!("Failover {change}; {impact}.{}", work.unwrap_or_default())
+            format!("{impact}.{}", work.unwrap_or_default())
         }
     };
     text.extend(stall.map(|stall| format!(" {}.", stall.describe())));

@@ -49,10 +49,13 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
     let situation = first.situation;
     let blocked: Vec<String> =
         reasons.iter().map(|(replica, blocker)| format!("{replica}: {}", blocker.why)).collect();
-    let summary = format!("No failover candidate for {primary}: {}.", blocked.join("; "));
+    let slots = format_count(primary.slots.len(), "slot");
+    let headline = format!("No failover candidate for {primary}, the primary of {slots}.");
+    let details = format!("{}.", blocked.join("; "));
     let map = reasons.iter().map(|(replica, blocker)| (replica, blocker.why.as_str()));
     let of_situation = reasons.iter().filter(|(_, blocker)| blocker.situation == situation);
-    let finding = Finding::new(Subject::node(primary), summary)
+    let finding = Finding::new(Subject::node(primary), headline)
+        .with_details(details)
         .in_situation(situation)
         .with_nodes(role::REPLICA, of_situation.map(|(replica, _)| *replica))
         .with_evidence("slots", primary.slots.clone())

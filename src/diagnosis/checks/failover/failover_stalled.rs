@@ -53,16 +53,18 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> 
     };
     let duration = waited.map(|waited| format!(" for {}", format_seconds(waited))).unwrap_or_default();
     let slots = context.view.reference_row(primary.id).map_or(0, |row| row.slots.len());
-    let summary = format!(
-        "Failover stalled{duration}: {} of failed primary {primary} {} down, and {} was not promoted: {why}.",
+    let headline = format!(
+        "Failover stalled{duration}: {} of failed primary {primary} {} down.",
         format_count(slots, "slot"),
         choose_form(slots, "is", "are"),
-        replicas.iter().join(", ")
     );
+    let details = format!("{} was not promoted: {why}.", replicas.iter().join(", "));
     let states =
         reasons.iter().map(|why| why.as_deref().unwrap_or("could be promoted as far as can be seen"));
     let failing = slots_failing_with(context, &primary.slots);
-    let finding = Finding::new(Subject::node(primary), summary)
+    let finding = Finding::new(Subject::node(primary), headline)
+        .with_details(details)
+        .with_magnitude(slots.into())
         .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
         .with_optional_evidence("waited", waited.map(Seconds))
         .with_evidence("patience", Seconds(allowed))

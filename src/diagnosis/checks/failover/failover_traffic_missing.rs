@@ -33,22 +33,26 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Finding> {
     let (new, ratio) = (context.view.member(traffic.new_primary)?, traffic.ratio()?);
-    let mut summary = format!(
+    let headline = format!(
         "{new} was promoted at {}, and {:.0} % of the shard's commands are still missing.",
         context.view.format_time(traffic.promoted_at),
         (1.0 - ratio) * 100.0
     );
     let listed = traffic.clients.clone().filter(|_| traffic.is_redirected());
     let clients = listed.clone().and_then(Result::ok).filter(|clients| clients.count > 0);
+
+    let mut details = String::new();
     if traffic.is_redirected() {
         let who = match clients.as_ref().map(|clients| clients.count) {
             None => "Clients still send".to_owned(),
             Some(1) => "1 client still sends".to_owned(),
             Some(count) => format!("{count} clients still send"),
         };
-        summary += &format!(" {who} commands to the old primary {}.", traffic.old_label);
+        details = format!("{who} commands to the old primary {}.", traffic.old_label);
     }
-    let finding = Finding::new(Subject::shard(&new.shard), summary)
+    let finding = Finding::new(Subject::shard(&new.shard), headline)
+        .with_details(details)
+        .with_magnitude((1.0 - ratio) * traffic.before)
         .with_optional_evidence(RedirectedClients::EVIDENCE, clients.map(|clients| clients.to_string()))
         .with_optional_evidence("clients_not_listed", listed.and_then(Result::err))
         .with_evidence("commands_before", PerSecond(traffic.before))

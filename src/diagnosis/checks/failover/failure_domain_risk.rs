@@ -117,11 +117,9 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     }
     losses.push(format!("slots {slots}"));
     let preposition = if kind == "host" { "on" } else { "in" };
-    let summary = format!(
-        "Single point of failure: the {} nodes {preposition} {kind} {place} would take {} with them.",
-        members.len(),
-        losses.join(" and ")
-    );
+    let headline =
+        format!("Single point of failure: {} nodes run {preposition} {kind} {place}.", members.len());
+    let details = format!("They would take {} with them.", losses.join(" and "));
     // So many primaries have to leave this place.
     let excess = if quorum_lost { left.count_missing() } else { 0 };
     let (mut replicas, mut lacking) = (Vec::new(), Vec::new());
@@ -137,7 +135,9 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     if replicas.len() == excess {
         lacking.retain(|primary| uncovered.iter().any(|uncovered| uncovered.id == primary.id));
     }
-    let finding = Finding::new(Subject::slots(slots.clone(), members), summary)
+    let finding = Finding::new(Subject::slots(slots.clone(), members), headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
         .with_evidence("kind", kind)
         .with_evidence("place", place)
         .with_evidence("voters_there", Count(lost.len() as u64))

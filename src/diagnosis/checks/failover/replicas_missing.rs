@@ -68,24 +68,23 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
     if connected.len() >= wanted {
         return None;
     }
-    let mut summary = format!(
-        "{} connected to primary {primary}, expected {}{wanted}",
+    let headline = format!(
+        "{} connected to primary {primary}, expected {}{wanted}.",
         format_count(connected.len(), "replica"),
         if context.expect.replicas_per_primary.is_none() { "at least " } else { "" }
     );
     let states: Vec<String> =
         lost.iter().map(|member| format!("{member} {}", describe_state(member))).collect();
-    if !states.is_empty() {
-        summary.push_str(&format!(": {}", states.join(", ")));
-    }
-    summary.push('.');
+    let mut details = if states.is_empty() { String::new() } else { format!("{}.", states.join(", ")) };
     let alone = context.view.non_members.iter().filter(|node| node.is_alone);
     let alone = alone.map(|node| &node.target).collect_vec();
     if !alone.is_empty() {
-        summary.push_str(&format!(" In no cluster: {}.", alone.iter().join(", ")));
+        details.push_str(&format!(" In no cluster: {}.", alone.iter().join(", ")));
     }
     let lost_states = lost.iter().map(|member| (member, describe_state(member)));
-    let finding = Finding::new(Subject::node(primary), summary)
+    let finding = Finding::new(Subject::node(primary), headline)
+        .with_details(details)
+        .with_magnitude((wanted - connected.len()) as f64)
         .with_evidence("connected", Count(connected.len() as u64))
         .with_evidence("wanted", Count(wanted as u64))
         .with_list("replicas", &connected)

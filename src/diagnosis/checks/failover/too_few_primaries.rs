@@ -35,11 +35,11 @@ pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
         return None;
     }
     let may_be_lost = voters.saturating_sub(quorum);
-    let summary = format!(
+    let headline = format!(
         "{}, fewer than {least}: a failover takes a majority of {quorum}, so {} may be lost.",
         format_count_with(voters, "voting primary", "voting primaries"),
         if may_be_lost == 0 { "none".to_owned() } else { may_be_lost.to_string() }
     );
-    let finding = Finding::new(Subject::cluster(), summary).with_evidence("limit", Count(least.into()));
+    let finding = Finding::new(Subject::cluster(), headline).with_evidence("limit", Count(least.into()));
     Some(finding.with_evidence("may_be_lost", Count(may_be_lost as u64)))
 }

@@ -39,16 +39,16 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
     };
     let (used, size) = (to_amount(usage, usage.used), to_amount(usage, usage.limit));
     let left = format_seconds(forecast.seconds_left());
-    let mut summary = match usage.detail {
+    let mut details = String::new();
+    let headline = match usage.detail {
         UsageDetail::Seconds(seconds) => {
             let (time, rate) = (format_seconds(seconds), format_bytes((usage.used / seconds) as u64));
-            match forecast.trend {
-                Some(_) => format!(
-                    "{what} {member} too small in about {left}: {time} of writes take {used} of {size} ({limit})."
-                ),
-                None => format!(
-                    "The next full sync of {member} will fail: it takes {time} at {rate}/s of writes, and the buffer holds {size}."
-                ),
+            if forecast.trend.is_some() {
+                details = format!("{time} of writes take {used} of {size} ({limit}).");
+                format!("{what} {member} too small in about {left}.")
+            } else {
+                details = format!("It takes {time} at {rate}/s of writes, and the buffer holds {size}.");
+                format!("The next full sync of {member} will fail.")
             }
         }
         _ if usage.resource == Resource::MainThread => {
@@ -56,7 +56,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         }
         _ => format!("{what} {member} full in about {left}: {used} of {size} ({limit})."),
     };
-    summary.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
+    details.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
     // Only the check of the same resource explains a forecast.
     let caused_by = match usage.resource {
         Resource::Memory | Resource::HostMemory => Some("memory_exhaustion"),
@@ -64,7 +64,9 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         Resource::MainThread => Some("node_saturated"),
         Resource::Backlog | Resource::SyncBuffer => None,
     };
-    let finding = Finding { caused_by, ..Finding::new(Subject::node(member), summary) }
+    let finding = Finding { caused_by, ..Finding::new(Subject::node(member), headline) }
+        .with_details(details)
+        .with_magnitude(1.0 / forecast.seconds_left().max(1.0))
         .with_evidence("resource", usage.resource.as_str())
         .with_evidence("used", used)
         .with_evidence("limit", size)

@@ -4,7 +4,9 @@ use super::hot_slot_share::{ONE_SLOT, SMALL_SLOT, describe_hot_slot, find_hottes
 use crate::checks::framework::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
 use rce_cluster::model::command_kinds::format_command;
-use rce_cluster::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
+use rce_cluster::model::formats::{
+    capitalize, format_byte_rate, format_percent, format_rate, format_short_time,
+};
 use rce_trackers::load::{Activity, CommandTime, NodeLoad, TimeUse, waits_by_design};
 
 /// Factor by which a rate or a time must have grown to be a cause.
@@ -28,6 +30,10 @@ pub(in crate::checks) struct LoadCause {
 }
 
 impl LoadCause {
+    pub(super) fn to_sentence(&self) -> String {
+        format!("{}.", capitalize(&self.text))
+    }
+
     pub(super) fn is_known(&self) -> bool {
         self.situation != situation::CAUSE_IS_UNKNOWN
     }

@@ -128,16 +128,20 @@ fn describe_hot_key(key: &HotKey) -> (String, EvidenceValue) {
 }
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) -> Finding {
-    let mut loads_in_words = found.iter().map(|hot| {
-        format!("{} {} ({:.0} % above the mean of {})", hot.name, hot.value, hot.above * 100.0, hot.mean)
-    });
+    let mut by_excess = found.iter().sorted_by(|one, other| other.above.total_cmp(&one.above));
+    let highest = by_excess.next().unwrap_or(&found[0]);
+    let headline = format!("Unbalanced load on {node}: {}.", describe_load(highest));
+
+    let mut details = String::new();
+    if found.len() > 1 {
+        details = format!("Also high: {}.", by_excess.map(describe_load).join(", "));
+    }
     let hot_slots = find_hot_slots(context, node);
     let busiest = hot_slots.iter().take(SLOTS_IN_SUMMARY).map(|slot| slot.slot).join(", ");
-    let summary = format!(
-        "Unbalanced load on {node}: {}.{}",
-        loads_in_words.join(", "),
-        if busiest.is_empty() { String::new() } else { format!(" Its busiest slots: {busiest}.") }
-    );
+    if !busiest.is_empty() {
+        details += &format!(" Its busiest slots: {busiest}.");
+    }
+
     let loads = found.iter().map(|hot| (hot.name, hot.all.clone()));
     let mut stats: Vec<_> = hot_slots.iter().map(describe_hot_slot).collect();
     // Released versions list the slots by their keys if no load was measured.
@@ -150,7 +154,9 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
     let fullest = data.iter().flat_map(|node| node.snapshot.slot_stats.iter().flatten());
     let fullest = fullest.map(|stat| (stat.slot.to_string(), Count(stat.keys))).collect_vec();
     let hot_keys: Vec<_> = node.snapshot.hot_keys.iter().flatten().map(describe_hot_key).collect();
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(highest.above)
         .with_fluctuation(if data.is_some() { Gauge } else { MinuteRate })
         .with_map("loads", loads)
         .with_evidence("limit", Ratio(context.limits.load_imbalance_ratio))
@@ -169,6 +175,10 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
         find_plan_for_data(context, node, found.iter().any(|load| load.name == MEMORY))
     };
     with_plan(finding, load.map(|load| (node, load)))
+}
+
+fn describe_load(load: &HighLoad<'_>) -> String {
+    format!("{} {} ({:.0} % above the mean of {})", load.name, load.value, load.above * 100.0, load.mean)
 }
 
 fn has_cpu_time(stat: &SlotStat) -> bool {

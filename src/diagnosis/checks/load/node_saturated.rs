@@ -44,13 +44,14 @@ pub(super) fn evaluate_saturation(
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f64) -> Finding {
     let cause = find_load_cause(context, node);
-    let mut summary = format!("{node} is {} busy", format_busy(busy));
-    summary.extend(cause.as_ref().map(|cause| format!(": {}", cause.text)));
-    summary.push('.');
-    summary.extend(describe_peers(context, node));
-    summary.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
+    let headline = format!("{node} is {} busy.", format_busy(busy));
+    let mut details = cause.as_ref().map(LoadCause::to_sentence).unwrap_or_default();
+    details.extend(describe_peers(context, node));
+    details.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known);
-    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) }
+    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), headline) }
+        .with_details(details)
+        .with_magnitude((busy - context.limits.busy_ratio).max(0.0))
         .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
         .in_situation(cause.map_or(situation::CAUSE_IS_UNKNOWN, |cause| cause.situation))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));

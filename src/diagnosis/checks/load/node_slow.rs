@@ -15,7 +15,7 @@ use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients
 use super::node_stalled::with_stall_cause;
 use super::repeated_stalls::find_repeated_stalls;
 use super::shard_overloaded;
-use super::slow_reply_sentence::describe_slow_replies;
+use super::slow_reply_sentence::describe_reply_times;
 use crate::checks::failover::replicas_for_handover;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
@@ -43,6 +43,9 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 /// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.
 const DELAYED_FSYNCS: &str = "aof_delayed_fsync";
+
+/// Seconds after which the server counts an fsync as delayed.
+const FSYNC_DELAY: f64 = 2.0;
 
 /// Share of the time from which the work of a thread explains slow replies, whatever it was before.
 const BUSY: f64 = 0.8;
@@ -101,7 +104,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     let replying = context.replying_nodes().count();
     let finding = match repeated {
         Some(stalls) => {
-            let finding = Finding::new(Subject::node(node.member), stalls.describe(node))
+            let finding = stalls
+                .to_finding(node)
                 .with_evidence("stalls", Count(stalls.count as u64))
                 .with_evidence("blocked", Seconds(stalls.seconds));
             let finding = Finding { first_event_at: Some(stalls.first_at), ..finding };
@@ -126,13 +130,13 @@ fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_sl
     let cause =
         find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
     let idle_time = find_time_use(context, node).filter(|_| stall.is_none());
-    let mut summary = match slow_replies {
+    let mut finding = match slow_replies {
         Some(slow) => describe_slow_node(node, &slow, cause.as_ref(), idle_time),
         None => describe_late_reply(context, node, took, cause.as_ref()),
     };
-    summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known) && stall.is_none();
-    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) };
+    let finding = Finding { lacks_cause, ..finding };
     let situation = match (cause, stall) {
         (Some(cause), _) => cause.situation,
         (None, Some(stall)) => return with_stall_cause(context, finding, node.member, stall),
@@ -173,16 +177,18 @@ fn describe_late_reply(
     node: Node<'_>,
     took: f64,
     cause: Option<&LoadCause>,
-) -> String {
+) -> Finding {
     let (limit, critical) =
         (context.limits.node_response_seconds, context.limits.node_response_critical_seconds);
-    let mut summary =
+    let mut headline =
         format!("PING took {} on {node}, more than {}", format_seconds(took), format_seconds(limit));
     if took > critical {
-        summary.push_str(&format!(" and more than the critical {}", format_seconds(critical)));
+        headline += &format!(" and more than the critical {}", format_seconds(critical));
     }
-    summary.extend(cause.map(|cause| format!(": {}", cause.text)));
-    summary + "."
+
+    Finding::new(Subject::node(node.member), headline + ".")
+        .with_details(cause.map(LoadCause::to_sentence).unwrap_or_default())
+        .with_magnitude(took)
 }
 
 fn describe_slow_node(
@@ -190,23 +196,26 @@ fn describe_slow_node(
     slow: &SlowReplies,
     cause: Option<&LoadCause>,
     idle_time: Option<&TimeUse>,
-) -> String {
+) -> Finding {
     let reason = match (cause, idle_time) {
-        (Some(cause), _) => format!(": {}", cause.text),
+        (Some(cause), _) => cause.to_sentence(),
         (None, Some(time)) => {
             let busy = format_busy(time.total());
-            format!(", probably because of its host or the network: its thread is only {busy} busy")
+            format!("That is probably because of its host or the network: its thread is only {busy} busy.")
         }
         (None, None) => String::new(),
     };
-    format!("{node} replies slowly{reason}. {}", describe_slow_replies(slow))
+
+    let headline = format!("{node} replies slowly: {}.", describe_reply_times(slow));
+    Finding::new(Subject::node(node.member), headline).with_details(reason).with_magnitude(slow.seconds)
 }
 
 fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
     let delayed = context.rate_since_last_reply(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
-    let summary =
+    let headline =
         format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_magnitude(FSYNC_DELAY)
         .with_evidence("delayed_fsyncs", PerSecond(delayed))
         .with_nodes(role::REPLICA, replicas_for_handover(context, node.member).next())
         .in_situation("disk_is_slow");

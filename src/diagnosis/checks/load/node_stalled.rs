@@ -36,15 +36,24 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     let stall = find_stall_since(context, last.node, MonotonicTime::default()).unwrap_or(last);
     let member = context.view.member(stall.node)?;
     let when = context.view.format_time(stall.before);
-    let mut summary = format!("Stall at {when}: {}.", stall.describe());
+    let mut details = String::new();
+    let headline = if stall.lacked_cpu {
+        details = format!("{}.", stall.describe());
+        format!("Stall at {when}: {member} served no client.")
+    } else {
+        format!("Stall at {when}: {}.", stall.describe())
+    };
+
     let recent = context.limits.stall_recent_seconds;
     let load = context.replying_node(stall.node).and_then(|node| find_load(context, node));
     let counted = load.into_iter().flat_map(|load| load.stalls.iter());
     let count = counted.filter(|it| context.view.polled_at.seconds_since(it.before) < recent).count();
     if count > 1 {
-        summary.push_str(&format!(" The node had {count} stalls in the last {}.", format_seconds(recent)));
+        details.push_str(&format!(" The node had {count} stalls in the last {}.", format_seconds(recent)));
     }
-    let finding = Finding::new(Subject::node(member), summary)
+    let finding = Finding::new(Subject::node(member), headline)
+        .with_details(details)
+        .with_magnitude(stall.seconds)
         .with_evidence("blocked", Seconds(stall.seconds))
         .with_evidence("at", context.time(stall.before));
     Some(with_stall_cause(context, finding, member, stall))

@@ -55,7 +55,7 @@ fn sum_seconds(stalls: &[&Stall]) -> f64 {
 }
 
 impl RepeatedStalls<'_> {
-    pub(super) fn describe(&self, node: Node<'_>) -> String {
+    pub(super) fn to_finding(&self, node: Node<'_>) -> Finding {
         let each = lower_median(self.main.iter().map(|stall| stall.seconds).collect()).unwrap_or_default();
         let (count, total, each) = (self.count, format_short_time(self.seconds), format_short_time(each));
         let which =
@@ -72,6 +72,10 @@ impl RepeatedStalls<'_> {
             }
             cause => format!("{} caused {which}", cause.describe()),
         };
-        format!("{count} stalls of about {each} blocked {node} for {total} within 5 min. {cause}.")
+
+        let headline = format!("{count} stalls of about {each} blocked {node} for {total} within 5 min.");
+        Finding::new(Subject::node(node.member), headline)
+            .with_details(format!("{cause}."))
+            .with_magnitude(self.seconds / count as f64)
     }
 }

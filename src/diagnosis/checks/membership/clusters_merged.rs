@@ -37,15 +37,17 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
     }
     let only_there = there.iter().filter(|id| context.view.member(**id).is_none()).collect_vec();
     let same = shared.len() == here.len() && only_there.is_empty();
-    let summary = format!(
-        "Clusters merged: {} of {} {} also in cluster {cluster}, which has {}{}.",
+    let headline = format!(
+        "Clusters merged: {} of {} {} also in cluster {cluster}, which has {}.",
         shared.len(),
         format_count(here.len(), "node"),
         choose_form(shared.len(), "is", "are"),
         format_count(there.len(), "node"),
-        if same { ": the two are one now, or one cluster is configured twice" } else { "" }
     );
-    let finding = Finding::new(Subject::nodes(&shared), summary)
+    let details = if same { "Either the two are one now, or one cluster is configured twice." } else { "" };
+    let finding = Finding::new(Subject::nodes(&shared), headline)
+        .with_details(details)
+        .with_magnitude(shared.len() as f64)
         .with_evidence("other_cluster", cluster)
         .with_list("in_both", shared)
         .with_list("only_here", only_here)

@@ -35,19 +35,23 @@ fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnap
     let [original, copy] = servers;
     let [first, second] =
         servers.map(|server| format!("{} ({})", server.target, format_count(keys(server), "key")));
-    let (subject, problem) = match &member.slots {
-        slots if slots.is_empty() => (Subject::node(member), "Duplicate node id".to_owned()),
+    let (subject, headline) = match &member.slots {
+        slots if slots.is_empty() => {
+            (Subject::node(member), format!("Duplicate node id: two servers reply as {member}."))
+        }
         slots => {
             let subject = Subject { slots: Some(slots.clone()), ..Subject::shard(&member.shard) };
             let count = format_count_with(slots.len(), "slot is", "slots are");
-            (subject, format!("Split brain: {count} served by two servers with one node id"))
+            (subject, format!("Split brain: {count} served by two servers with one node id."))
         }
     };
-    let summary = format!(
-        "{problem}: {first} and {second}. One runs with a copy of the other's files, probably {}.",
+    let details = format!(
+        "They are {first} and {second}. One runs with a copy of the other's files, probably {}.",
         copy.target
     );
-    let finding = Finding::new(subject, summary)
+    let finding = Finding::new(subject, headline)
+        .with_details(details)
+        .with_magnitude(member.slots.share())
         .in_situation("two_servers_with_one_id")
         .with_servers("ORIGINAL", vec![original.target.clone()])
         .with_servers("COPY", vec![copy.target.clone()])

@@ -74,14 +74,14 @@ fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str
     let viewers = peers.filter(|peer| peer.is_up() && peer.id != id).collect_vec();
     // Two ids may share a label. The node that replies has it, and the ghost is named by its id.
     let name = if member.owns_label { member.label.to_string() } else { id.to_string() };
-    let summary =
-        format!("Ghost node {name} is still in {}: {why}", format_count(viewers.len(), "node table"));
+    let headline = format!("Ghost node {name} is still in {}.", format_count(viewers.len(), "node table"));
     let keep = reason_to_keep(context, member);
     let (situation, keep) = keep.map_or(("can_be_removed", None), |(situation, why)| (situation, Some(why)));
     let advice = keep.as_ref().map(|keep| format!("; do not run CLUSTER FORGET: {keep}")).unwrap_or_default();
     let role = member.role.map(Role::as_str);
     let subject = Subject { shard: Some(member.shard.clone()), ..Subject::nodes([name]) };
-    let finding = Finding::new(subject, format!("{summary}{advice}."))
+    let finding = Finding::new(subject, headline)
+        .with_details(format!("Reason: {why}{advice}."))
         .in_situation(situation)
         .with_evidence("id", id.to_string())
         .with_evidence("address", &member.label)
@@ -140,8 +140,10 @@ fn find_open_handshakes(member: &Member) -> Option<Finding> {
     if addresses.is_empty() {
         return None;
     }
-    let summary = format!("Open handshakes on {member}: {} ({}).", addresses.len(), addresses.join(", "));
-    let finding = Finding::new(Subject::node(member), summary)
+    let headline = format!("{member} has {}.", format_count(addresses.len(), "open handshake"));
+    let details = format!("It waits for {}.", addresses.join(", "));
+    let finding = Finding::new(Subject::node(member), headline)
+        .with_details(details)
         .in_situation("open_handshakes")
         .with_evidence("why", "handshake")
         .with_list("addresses", addresses);

@@ -14,6 +14,7 @@ use super::ghost_nodes::is_forgotten_by_most;
 use crate::checks::prelude::*;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_nodes::NodeTable;
+use rce_cluster::model::formats::join_first;
 use rce_cluster::model::node_snapshot::ConnectedReplica;
 
 /// A replica acknowledges once a second.
@@ -85,14 +86,15 @@ fn build_finding(
     if !extra.is_empty() {
         differences.push(format!("with {}, unknown to the others", extra.iter().join(", ")));
     }
-    let summary = format!(
-        "Membership differs: {} {} {}, most others {}: {}.",
-        deviating.iter().join(", "),
+    let headline = format!(
+        "Membership differs: {} {} {}, most others {}.",
+        join_first(&deviating, 1),
         choose_form(viewers.len(), "knows", "know"),
         format_count(known.len(), "node"),
         reference.len(),
-        differences.join("; ")
     );
+    let details =
+        format!("In the node table of {}: {}.", deviating.iter().join(", "), differences.join("; "));
     // One node that meets a forgotten one tells the others about it.
     let (forgotten, learner) = match extra.iter().any(|member| member.is_up()) {
         true => (&extra, usual.iter().find(|member| member.is_up())),
@@ -102,7 +104,8 @@ fn build_finding(
     let disputed = missing.iter().chain(&extra).copied();
     let is_lost_owner =
         |node: &&Member| context.view.is_voting_primary(node.id) && !context.view.is_running(node);
-    Finding::new(Subject::nodes(&deviating), summary)
+    Finding::new(Subject::nodes(&deviating), headline)
+        .with_details(details)
         .in_situation(if forgotten.is_empty() { "forgotten_node_does_not_reply" } else { "forgotten_nodes" })
         .with_nodes(role::OWNER, disputed.clone().filter(is_lost_owner))
         .with_nodes("DISPUTED", disputed)
@@ -140,21 +143,24 @@ fn find_unknown_replicas(
     let servers = unknown.keys().cloned().map(Target::Tcp).collect();
     let lags =
         unknown.keys().filter_map(|address| Some((find_large_lag(context, primary, address)?, address)));
-    let (summary, situation) = match lags.max() {
+    let (headline, details, situation) = match lags.max() {
         Some((lag, address)) => {
-            let summary = format!(
-                "{address} reads the replication stream of {primary} too slowly, and is no node of the cluster: probably a \
-                 migration tool. It lags {}, which the primary keeps in its memory.",
+            let headline = format!("{address} reads the replication stream of {primary} too slowly.");
+            let details = format!(
+                "It is no node of the cluster: probably a migration tool. It lags {}, which the primary keeps in \
+                 its memory.",
                 format_bytes(lag)
             );
-            (summary, "unknown_replica_lags")
+            (headline, details, "unknown_replica_lags")
         }
-        None => (
-            format!("Unknown replicas connected to {primary}: {}.", unknown.keys().join(", ")),
-            "forgotten_nodes",
-        ),
+        None => {
+            let headline = format!("{primary} has {}.", format_count(unknown.len(), "unknown replica"));
+            let details = format!("Connected, and in no node table: {}.", unknown.keys().join(", "));
+            (headline, details, "forgotten_nodes")
+        }
     };
-    let finding = Finding::new(Subject::node(primary), summary)
+    let finding = Finding::new(Subject::node(primary), headline)
+        .with_details(details)
         .in_situation(situation)
         .with_servers("FORGOTTEN", servers)
         .with_nodes("LEARNER", [primary])

@@ -36,9 +36,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     findings.extend(find_uneven_replicas(context, &shards));
     for (id, at) in &context.history.returned_at {
         let Some(node) = view.member(*id).filter(|node| node.is_up() && !node.is_primary()) else { continue };
-        let summary =
+        let headline =
             format!("{node} was removed with CLUSTER FORGET and is a member again: its server still runs.");
-        let finding = Finding::new(Subject::node(node), summary).in_situation("forgotten_node_is_back");
+        let finding = Finding::new(Subject::node(node), headline).in_situation("forgotten_node_is_back");
         findings.push(finding.with_evidence("returned_at", context.time(*at)));
     }
     // Nodes without slots may have the keys of uncovered ones.
@@ -55,12 +55,12 @@ fn describe_idle_primary(
     shards: &mut [(usize, &Member)],
 ) -> Option<Finding> {
     let (replicas, keys) = (replicas_of(context.view, idle).count(), idle.keys()?);
-    let summary = format!(
+    let headline = format!(
         "Primary {idle} owns no slots and replicates nothing; it has {} and {}.",
         format_count(replicas, "replica"),
         format_count(keys, "key")
     );
-    let finding = Finding::new(Subject::node(idle), summary)
+    let finding = Finding::new(Subject::node(idle), headline)
         .with_evidence("replicas", Count(replicas as u64))
         .with_evidence("keys", Count(keys));
     if keys > 0 {
@@ -78,8 +78,8 @@ fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> O
     let (fewest, poor) = *shards.iter().min_by_key(|(count, _)| *count)?;
     let (most, rich) = *shards.iter().max_by_key(|(count, _)| *count)?;
     let spare = replicas_in_sync(context.view, rich).nth(fewest + 1)?;
-    let summary = format!("Uneven replicas: {rich} has {most}, and {poor} has {fewest}.");
-    let finding = Finding::new(Subject::cluster(), summary)
+    let headline = format!("Uneven replicas: {rich} has {most}, and {poor} has {fewest}.");
+    let finding = Finding::new(Subject::cluster(), headline)
         .in_situation("uneven_replicas")
         .with_map("replicas", [(rich, Count(most as u64)), (poor, Count(fewest as u64))])
         .with_nodes(role::REPLICA, [spare])

@@ -6,6 +6,7 @@
 //! are compared.
 
 use crate::checks::prelude::*;
+use rce_cluster::model::formats::join_first;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_unexpected",
@@ -79,8 +80,10 @@ fn compare_slot_counts(context: &Context<'_>) -> Option<Finding> {
         .iter()
         .map(|(slots, nodes)| format!("{slots} on {}", format_count(nodes.len(), "node")))
         .join(", ");
-    let summary = format!("Assigned slots differ between nodes: {counts}.");
-    let finding = Finding::new(Subject::nodes(fewest), summary)
+    let headline = format!("Assigned slots differ between nodes, on {}.", join_first(fewest, 1));
+    let details = format!("The count is {counts}.");
+    let finding = Finding::new(Subject::nodes(fewest), headline)
+        .with_details(details)
         .in_situation("different_slot_counts")
         .with_map("assigned_slots", viewers.iter().map(|(slots, nodes)| (slots, EvidenceValue::list(nodes))));
     Some(finding)

@@ -23,9 +23,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
     let labels = elsewhere.iter().map(|node| node.target.to_string()).collect_vec();
     let subject = if labels.len() == 1 { "seed leads" } else { "seeds lead" };
-    let summary = format!(
-        "{} {subject} to another cluster: {}. The exporter monitors the cluster with {}.",
-        labels.len(),
+    let headline = format!("{} {subject} to another cluster.", labels.len());
+    let details = format!(
+        "That concerns {}. The exporter monitors the cluster with {}.",
         labels.join(", "),
         view.any_replying_member()
             .map_or_else(|| "the known nodes".to_owned(), |node| node.label.to_string()),
@@ -33,7 +33,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let found = elsewhere.iter().map(|node| format!("node {} of a cluster of {}", node.id, node.node_count));
     // A server that starts with keys and without its nodes.conf claims the slots of those keys.
     let lone = elsewhere.iter().filter(|node| node.node_count == 1 && node.slots != SlotSet::all());
-    let finding = Finding::new(Subject::nodes(&labels), summary)
+    let finding = Finding::new(Subject::nodes(&labels), headline)
+        .with_details(details)
         .with_servers(role::SEED, elsewhere.iter().map(|node| node.target.clone()).collect())
         .with_servers("LONE", lone.clone().map(|node| node.target.clone()).collect())
         .with_words("LONE_FILE", lone.map(|node| format!("keys-{:.8}.resp", node.id.to_string())).collect())

@@ -41,13 +41,14 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         big = big.saturating_add(keys);
         by_type.push((format!("db{database} {kind}"), Count(keys)));
     }
-    let summary = format!(
+    let headline = format!(
         "Big keys on {node}: {big} of about {} or more; the largest has {} to {}.",
         format_bytes(limit),
         format_bytes(largest),
         format_bytes(largest.saturating_mul(2))
     );
-    Finding::new(Subject::node(node.member), summary)
+    Finding::new(Subject::node(node.member), headline)
+        .with_magnitude(largest as f64)
         .with_evidence("keys", Count(big))
         .with_evidence("limit", Bytes(limit))
         .with_evidence("largest_at_least", Bytes(largest))

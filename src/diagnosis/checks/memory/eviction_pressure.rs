@@ -22,6 +22,7 @@ mod mass_eviction;
 use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
 use rce_cluster::model::eviction::Eviction;
+use rce_cluster::model::formats::format_percent;
 use rce_trackers::memory::HitRate;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -77,18 +78,20 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
         return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
-    let eviction = match loss {
-        Some((share, cause)) => format!("{}.", cause.describe(&node.member.label, share)),
+    let mut details =
+        format!("{:.1} % of reads find their key, {:.1} % did {when}.", hit_rate * 100.0, before * 100.0);
+    let headline = match loss {
+        Some((share, cause)) => {
+            details = format!("That is because {}. {details}", cause.describe_reason());
+            format!("{} of the keys evicted by {node}.", format_percent(f64::from(share)))
+        }
         None => {
-            format!("{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}:", format_bytes(maxmemory))
+            format!("{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}.", format_bytes(maxmemory))
         }
     };
-    let summary = format!(
-        "{eviction} {:.1} % of reads find their key, {:.1} % did {when}.",
-        hit_rate * 100.0,
-        before * 100.0
-    );
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(before - hit_rate)
         .with_evidence("evicted", PerSecond(evicted))
         .with_evidence("policy", policy)
         .with_evidence("maxmemory", Bytes(maxmemory))

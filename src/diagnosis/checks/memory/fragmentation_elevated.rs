@@ -1,5 +1,5 @@
 //! The memory fragmentation of a node is above the lower limit: time to look before it becomes `fragmentation_high`. The
-//! same conditions apply: a minimum of lost bytes, and no result while the node loads or a child process saves. The causes and
+//! same conditions apply: a minimum of wasted bytes, and no result while the node loads or a child process saves. The causes and
 //! their steps are the same, except that no node is restarted.
 
 use super::fragmentation_high::evaluate_with_limit;

@@ -1,8 +1,8 @@
-//! A node uses far more memory than its data needs: the fragmentation ratio is above the limit **and** the lost bytes exceed
+//! A node uses far more memory than its data needs: the fragmentation ratio is above the limit **and** the wasted bytes exceed
 //! both `fragmentation_bytes` and `fragmentation_used_ratio` of the used memory. The ratio alone proves nothing: an empty
 //! healthy node has 3 to 5.
 //!
-//! The finding names the place of most of the lost memory, and why it stays there. The result is unknown while the node loads or a
+//! The finding names the place of most of the wasted memory, and why it stays there. The result is unknown while the node loads or a
 //! child process saves, because RSS then grows for other reasons. But child processes that run nearly all the time are the cause if
 //! they keep active defragmentation from closing the gaps between objects.
 //!
@@ -10,11 +10,11 @@
 
 mod cause;
 mod gaps;
-mod lost_memory;
+mod wasted_memory;
 
 use crate::checks::prelude::*;
-use lost_memory::LostMemory;
 use rce_cluster::model::check_limits::Limits;
+use wasted_memory::WastedMemory;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "fragmentation_high",
@@ -46,42 +46,48 @@ pub fn compute_fragmentation_limit(limits: &Limits, used: f64) -> f64 {
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckState {
-    let is_in_gaps = || LostMemory::from_info(node, node.amount("mem_fragmentation_bytes"), 0).is_in_gaps();
+    let is_in_gaps = || WastedMemory::from_info(node, node.amount("mem_fragmentation_bytes"), 0).is_in_gaps();
     if is_loading_or_forking(node) && !(gaps::is_paused(context, node) && is_in_gaps()) {
         return Unknown(format!("{node} is loading or has a child process"));
     }
     let ratio = node.number("mem_fragmentation_ratio");
-    let lost = node.number("mem_fragmentation_bytes");
+    let wasted = node.number("mem_fragmentation_bytes");
     let used = node.number("used_memory");
-    let (Some(ratio), Some(lost), Some(used)) = (ratio, lost, used) else {
+    let (Some(ratio), Some(wasted), Some(used)) = (ratio, wasted, used) else {
         return Unknown(format!("{node} does not report its fragmentation"));
     };
     let least = compute_fragmentation_limit(context.limits, used);
-    if ratio <= limit || lost <= least {
+    if ratio <= limit || wasted <= least {
         return Clear;
     }
     let scripts = node.script_engine_memory().1;
     // Their heap has gaps of its own: it takes up to twice what they use.
     let scripts = if scripts > context.limits.lua_memory_bytes { scripts.saturating_mul(2) } else { 0 };
-    let lost = lost - scripts as f64;
-    if lost <= least {
+    let wasted = wasted - scripts as f64;
+    if wasted <= least {
         return Clear;
     }
-    let (lost, least, used) = (lost as u64, least as u64, used as u64);
-    let split = LostMemory::from_info(node, lost, scripts);
+    let (wasted, least, used) = (wasted as u64, least as u64, used as u64);
+    let split = WastedMemory::from_info(node, wasted, scripts);
     let cause = split.find_cause(context, node);
-    let summary = format!(
-        "Fragmentation on {node}{}: {}. The ratio is {ratio:.2}, more than {limit:.2}: {} lost in addition to {} in use.",
-        split.describe_origin(node),
-        cause.text,
-        format_bytes(lost),
+    let headline = format!(
+        "{node} wastes {} through fragmentation, with {} in use.",
+        format_bytes(wasted),
         format_bytes(used)
     );
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let details = format!(
+        "The ratio is {ratio:.2} (more than {limit:.2}){}: {}.",
+        split.describe_origin(node),
+        cause.text
+    );
+
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(wasted as f64)
         .with_fluctuation(Gauge)
         .with_evidence("ratio", Ratio(ratio))
         .with_evidence("limit", Ratio(limit))
-        .with_evidence("lost", Bytes(lost))
+        .with_evidence("lost", Bytes(wasted))
         .with_evidence("lost_limit", Bytes(least))
         .with_evidence("used", Bytes(used))
         .with_evidence("between_objects", Bytes(split.between_objects))

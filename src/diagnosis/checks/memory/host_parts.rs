@@ -72,7 +72,7 @@ pub(super) fn describe_host_parts(context: &Context<'_>, parts: &[HostPart<'_>])
     for HostPart { kind, bytes, node } in parts {
         let what = match kind {
             PartKind::Keys => "keys".to_owned(),
-            PartKind::Fragmentation => "lost to fragmentation".to_owned(),
+            PartKind::Fragmentation => "wasted by fragmentation".to_owned(),
             PartKind::CopiedPages => {
                 let child = ChildProcess::find(context.view, *node, &context.history.migrations);
                 format!(

@@ -97,7 +97,7 @@ pub(super) fn with_buffer_sizes(mut finding: Finding, buffers: &[LargeBuffer<'_>
 }
 
 /// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`. A single bus link that
-/// does not drain is the cause, and begins the summary.
+/// does not drain is the cause, and begins the details.
 pub(in crate::checks) fn with_steps_for_buffer(
     context: &Context<'_>,
     finding: Finding,
@@ -117,9 +117,8 @@ pub(in crate::checks) fn with_steps_for_buffer(
         BufferKind::ClusterBus => {
             let peer = find_slow_peer(context, node);
             if let Some(peer) = peer {
-                finding
-                    .summary
-                    .insert_str(0, &format!("The cluster bus link from {node} to {peer} does not drain: "));
+                let cause = format!(" The cluster bus link from {node} to {peer} does not drain.");
+                finding.summary.insert_str(finding.headline.len(), &cause);
             }
             with_changes(finding, &limit_bus_links(context, node))
                 .with_nodes("PEER", peer)

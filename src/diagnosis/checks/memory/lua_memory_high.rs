@@ -38,12 +38,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             ("scripts", cached.map_or(String::new(), |cached| format!("; {cached} cached")))
         }
     };
-    let summary = format!(
+    let headline = format!(
         "{} of script memory on {node}, more than {}{count}.",
         format_bytes(total),
         format_bytes(limit)
     );
-    Finding::new(Subject::node(node.member), summary)
+    Finding::new(Subject::node(node.member), headline)
+        .with_magnitude(total as f64)
         .with_fluctuation(Gauge)
         .in_situation(situation)
         .with_evidence("memory", Bytes(total))

@@ -89,19 +89,21 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
     let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
     let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
-    let state = match refusals {
-        Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s: it"),
-        None => format!("Memory {:.0} % full, more than {:.0} %: {node}", share * 100.0, allowed * 100.0),
+    let headline = match refusals {
+        Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s."),
+        None => {
+            format!("Memory of {node} is {:.0} % full, more than {:.0} %.", share * 100.0, allowed * 100.0)
+        }
     };
-    let summary = format!(
-        "{state} uses {} of its maxmemory of {}. {eviction}.",
-        format_bytes(used),
-        format_bytes(limit)
-    );
+    let details =
+        format!("It uses {} of its maxmemory of {}. {eviction}.", format_bytes(used), format_bytes(limit));
+
     let finding = Finding {
         title: refusals.map(|_| "Full memory"),
-        ..Finding::new(Subject::node(node.member), summary)
+        ..Finding::new(Subject::node(node.member), headline)
     }
+    .with_details(details)
+    .with_magnitude(share - allowed + refusals.unwrap_or(0.0))
     .with_fluctuation(Gauge)
     .with_evidence("used", Bytes(used))
     .with_evidence("maxmemory", Bytes(limit))
@@ -147,19 +149,24 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     }
     let verb = choose_form(used.len(), "uses", "use");
     let victim = choose_form(used.len(), "this node", "one of them");
-    let summary = format!(
-        "Memory {:.0} % full, more than {:.0} %: {} on {} {verb} {} of its {}. The kernel may kill {victim}.",
-        share * 100.0,
-        allowed * 100.0,
-        format_count(used.len(), "node"),
+    let headline = format!(
+        "Memory of host {} is {:.0} % full, more than {:.0} %.",
         host.name,
+        share * 100.0,
+        allowed * 100.0
+    );
+    let details = format!(
+        "{} {verb} {} of its {}. The kernel may kill {victim}.",
+        format_count(used.len(), "node"),
         format_bytes(total),
         format_bytes(memory)
     );
     let nodes = used.iter().map(|(node, _)| *node).collect_vec();
     let copied = nodes.iter().map(|node| CopiedPages.measure(*node)).fold(0, u64::saturating_add);
     let each = used.iter().map(|(node, rss)| (node, Bytes(*rss)));
-    let finding = Finding::new(Subject::nodes(&nodes), summary)
+    let finding = Finding::new(Subject::nodes(&nodes), headline)
+        .with_details(details)
+        .with_magnitude(share - allowed)
         .with_fluctuation(Gauge)
         .with_evidence("host", host.name)
         .with_evidence("rss", Bytes(total.saturating_sub(copied)))

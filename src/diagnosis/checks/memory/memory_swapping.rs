@@ -37,13 +37,16 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if ratio >= limit || written <= minimum_used || resident as f64 >= limit * written as f64 {
         return Clear;
     }
-    let summary = format!(
-        "Memory not resident on {node}: only {} of {} are in RAM (ratio {ratio:.2}, less than {limit:.2}). \
-         The rest is in swap, or was never written.",
+    let headline = format!(
+        "Memory not resident on {node}: only {} of {} are in RAM.",
         format_bytes(resident),
         format_bytes(used)
     );
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let details =
+        format!("The rest is in swap, or was never written (ratio {ratio:.2}, less than {limit:.2}).");
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(used.saturating_sub(resident) as f64)
         .with_fluctuation(Gauge)
         .with_evidence("ratio", Ratio(ratio))
         .with_evidence("limit", Ratio(limit))

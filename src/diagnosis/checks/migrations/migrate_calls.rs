@@ -5,7 +5,7 @@ use rce_trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
 
 /// Why the keys of open slots do not move.
 pub(super) struct StallCause<'a> {
-    /// A part of the first sentence of the finding.
+    /// A part of the second sentence of the finding.
     pub(super) words: String,
     pub(super) failure: Option<&'a FailedMigrate>,
 }

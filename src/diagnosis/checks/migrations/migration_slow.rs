@@ -46,15 +46,14 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     // A failure is known long before the migration counts as stalled.
     let cause = find_stall_cause(context, (source, target), &slots).filter(|cause| cause.failure.is_some());
     let failed = cause.as_ref().map_or(String::new(), |cause| format!("; {}", cause.words));
-    let summary = format!(
-        "Slot migration open for {}, more than {}: slots {slots} from {} to {}{left}{failed}.",
-        format_seconds(longest),
-        format_seconds(context.limits.migration_slow_seconds),
-        ends[0],
-        ends[1]
-    );
+    let headline =
+        format!("Slot migration from {} to {} open for {}.", ends[0], ends[1], format_seconds(longest));
+    let limit = format_seconds(context.limits.migration_slow_seconds);
+    let details = format!("That is more than {limit}, for slots {slots}{left}{failed}.");
     let mechanism = open.first().map_or("", |open| open.mechanism.as_str());
-    let finding = Finding::new(Subject::slots(slots.clone(), ends.clone()), summary)
+    let finding = Finding::new(Subject::slots(slots.clone(), ends.clone()), headline)
+        .with_details(details)
+        .with_magnitude(longest)
         .with_evidence("slots", slots.clone())
         .with_evidence("source", &ends[0])
         .with_evidence("target", &ends[1])

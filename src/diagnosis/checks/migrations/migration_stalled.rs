@@ -10,7 +10,7 @@
 //! - an atomic migration failed or is silent (`failed`, `silent`; see the modules `atomic` and `unlisted`). Its source still
 //!   serves the slots.
 //!
-//! The first sentence names the last failed `MIGRATE`, or says that nobody drives the migration (see `migrate_calls`).
+//! The second sentence names the last failed `MIGRATE`, or says that nobody drives the migration (see `migrate_calls`).
 //!
 //! A resharding opens and closes a slot on both nodes within milliseconds. So a slot that is open on one node must have been
 //! so in the previous poll, too, if there was one. How long slots have been open is known from the second poll on.
@@ -133,11 +133,17 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
     let words = failover.iter().chain(cause.iter().map(|cause| &cause.words)).chain([&words]).join("; ");
     let known_slots = slots.non_empty();
     let noun = if known_slots.as_ref().is_some_and(|slots| slots.len() == 1) { "slot" } else { "slots" };
-    let moved = known_slots.as_ref().map_or_else(String::new, |slots| format!("{noun} {slots} "));
+    let (moved, details) = match &known_slots {
+        None => (String::new(), format!("State: {words}.")),
+        Some(slots) if slots.ranges().len() == 1 => (format!("{noun} {slots} "), format!("State: {words}.")),
+        Some(slots) => (format!("{} slots ", slots.len()), format!("State of slots {slots}: {words}.")),
+    };
     let subject = Subject { slots: known_slots.clone(), ..Subject::nodes([&source, &target]) };
-    let summary = format!("Slot migration stalled: {moved}from {source} to {target}: {words}.");
+    let headline = format!("Slot migration stalled: {moved}from {source} to {target}.");
     let [at_source, at_target] = [ends.0, ends.1].map(|end| context.view.count_keys_at(end?, &slots));
-    let finding = Finding::new(subject, summary)
+    let finding = Finding::new(subject, headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
         .with_optional_evidence("slots", known_slots)
         .with_evidence("source", &source)
         .with_evidence("target", &target)

@@ -61,24 +61,28 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
     let basis = if matches!(memory, MigrationMemory::OfNode { .. }) { "maxmemory" } else { "host" };
     let incoming_text = incoming.map_or("an unknown amount".to_owned(), format_bytes);
     let slots_text = known_slots.as_ref().map_or_else(String::new, |slots| format!(" of slots {slots}"));
-    let summary = format!(
-        "Migration target {:.0} % full: {node} uses {} of {}, and {incoming_text}{slots_text} is still to come.",
+    let headline = format!(
+        "Migration target {:.0} % full: {node} uses {} of {}.",
         share * 100.0,
         format_bytes(used),
         format_bytes(may_use)
     );
-    let finding = Finding::new(Subject { slots: known_slots.clone(), ..Subject::node(node.member) }, summary)
-        .with_optional_evidence("slots", known_slots)
-        .with_evidence("target", &node.member.label)
-        .with_list("sources", sources)
-        .with_evidence("used", Bytes(used))
-        .with_evidence("may_use", Bytes(may_use))
-        .with_evidence("basis", basis)
-        .with_evidence("used_ratio", Ratio(share))
-        .with_evidence("used_limit", Ratio(limits.migration_target_memory_ratio))
-        .with_evidence("free", Bytes(free))
-        .with_optional_evidence("incoming", incoming.map(Bytes))
-        .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));
+    let details = format!("In addition, {incoming_text}{slots_text} is still to come.");
+    let finding =
+        Finding::new(Subject { slots: known_slots.clone(), ..Subject::node(node.member) }, headline)
+            .with_details(details)
+            .with_magnitude(share)
+            .with_optional_evidence("slots", known_slots)
+            .with_evidence("target", &node.member.label)
+            .with_list("sources", sources)
+            .with_evidence("used", Bytes(used))
+            .with_evidence("may_use", Bytes(may_use))
+            .with_evidence("basis", basis)
+            .with_evidence("used_ratio", Ratio(share))
+            .with_evidence("used_limit", Ratio(limits.migration_target_memory_ratio))
+            .with_evidence("free", Bytes(free))
+            .with_optional_evidence("incoming", incoming.map(Bytes))
+            .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));
     // Valkey cancels atomic migrations on their source, Redis on their target. Other nodes have nothing to cancel.
     let is_valkey = node.text("valkey_version").is_some();
     let is_atomic = open.iter().any(|open| open.mechanism == MigrationMechanism::Atomic);

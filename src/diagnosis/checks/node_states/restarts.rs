@@ -54,9 +54,9 @@ impl<'a> Restarts<'a> {
         self.typical.describe_memory() + if self.typical.sign.is_none() { REMAINING_CAUSES } else { "" }
     }
 
-    /// Makes them the cause of a finding: they begin its summary, and decide its steps. Its summary must go well after a colon.
+    /// Makes them the cause of a finding: they follow its text, and decide its steps.
     pub(in crate::checks) fn explain(&self, context: &Context<'_>, mut finding: Finding) -> Finding {
-        finding.summary = format!("{}: {}{}", self.describe(), finding.summary, self.describe_process());
+        finding.summary += &format!(" {}.{}", self.describe(), self.describe_process());
         self.add_steps(context, self.add_evidence(finding))
     }
 

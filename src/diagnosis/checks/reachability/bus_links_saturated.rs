@@ -66,8 +66,18 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, buffer: Option<(u64, u64
     if closed > 0.0 {
         problems.push(format!("{closed:.2} links/s are closed at the limit"));
     }
-    let summary = format!("Cluster bus saturated on {node}: {}.", problems.join(", "));
-    let finding = Finding::new(Subject::node(node.member), summary)
+
+    let worst = problems.pop().unwrap_or_default();
+    let headline = format!("Cluster bus saturated on {node}: {worst}.");
+    let details = problems.pop().map(|other| format!("In addition, {other}.")).unwrap_or_default();
+
+    // A node that closes links is worse than any node whose buffer is only filling.
+    let used_share = buffer.map_or(0.0, |(used, limit)| used as f64 / limit.max(1) as f64);
+    let magnitude = if closed > 0.0 { 1.0 + closed } else { used_share };
+
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(magnitude)
         .with_fluctuation((closed <= 0.0).then_some(Gauge))
         .with_optional_evidence("buffer_used", buffer.map(|(used, _)| Bytes(used)))
         .with_optional_evidence("buffer_limit", buffer.map(|(_, limit)| Bytes(limit)))

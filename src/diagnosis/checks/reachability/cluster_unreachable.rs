@@ -53,17 +53,17 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_map("new_ids", renamed.iter().filter_map(|node| Some((node, node.replaced_by?.to_string()))));
     if !renamed.is_empty() && renamed.len() * 2 >= known {
         let nodes = format_count(known, "known node");
-        let summary = match renamed.len() {
-            1 => format!(
-                "Cluster gone: at the address of 1 of {nodes}, a node with a new id replies that knows no other node. It has \
-                 lost its nodes.conf."
+        let (headline, details) = match renamed.len() {
+            1 => (
+                format!("Cluster gone: at the address of 1 of {nodes}, a node with a new id replies."),
+                "It knows no other node. It has lost its nodes.conf.",
             ),
-            count => format!(
-                "Cluster gone: at the addresses of {count} of {nodes}, nodes with new ids reply that do not know each \
-                 other. They have lost their nodes.conf."
+            count => (
+                format!("Cluster gone: at the addresses of {count} of {nodes}, nodes with new ids reply."),
+                "They do not know each other. They have lost their nodes.conf.",
             ),
         };
-        return add_former_slots(Finding { summary, ..finding }, &renamed).into();
+        return add_former_slots(finding.with_headline(headline).with_details(details), &renamed).into();
     }
     // The cause that most nodes have.
     let by_situation = group_by(&errors, |(_, error, _)| find_situation(error));
@@ -75,7 +75,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     };
     let reason = error.filter(|_| situation != situation::NO_CONNECTION).map(|error| {
         let text = error.to_string();
-        format!(" ({})", text.trim_end_matches('.'))
+        format!("Error: {}.", text.trim_end_matches('.'))
     });
     let cause =
         if situation == NO_SEED_REPLIES { " Host or port is wrong, or the servers are down." } else { "" };
@@ -83,10 +83,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         1 => "the only known node does not reply".to_owned(),
         _ => format!("none of {known} known nodes replies"),
     };
-    let summary = format!("Cluster unreachable: {silence}{}.{cause}", reason.unwrap_or_default());
     let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
-    let finding = Finding { summary, ..finding }
+    let finding = finding
+        .with_headline(format!("Cluster unreachable: {silence}."))
+        .with_details(reason.unwrap_or_default())
+        .with_details(cause)
         .in_situation(situation)
         .with_optional_evidence("advice", most_common.and_then(|(.., cause)| cause.advice()))
         .with_servers("SERVER", servers.take(3).cloned().collect());

@@ -13,7 +13,7 @@ mod regular_pings;
 use crate::checks::prelude::*;
 use publish::{PublishLoad, describe_cure};
 use rce_cluster::model::check_limits::Limits;
-use rce_cluster::model::formats::format_byte_rate;
+use rce_cluster::model::formats::{format_byte_rate, format_number};
 use rce_cluster::model::node_snapshot::ClusterInfo;
 use rce_trackers::counter_rates::Counter;
 
@@ -77,16 +77,18 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let critical = rate > limits.gossip_messages_critical_per_second;
     let finding = if rate > limit && excuse.is_none() {
         let cause = causes::find_cause(context, node, rate, bound);
-        let mut summary = format!(
-            "{rate:.1} bus messages/s from {node}, because {}. That is more than {limit:.1}/s{}; {} with a node timeout \
-             of {timeout:.0} s {} {bound:.1}/s.",
+        let level = if critical { " (critical)" } else { "" };
+        let headline = format!("{node} sends {rate:.1} bus messages/s, more than {limit:.1}/s{level}.");
+        let mut details = format!(
+            "That is because {}. {} with a node timeout of {timeout:.0} s {} {bound:.1}/s.",
             cause.words,
-            if critical { " (critical)" } else { "" },
             format_count(nodes, "node"),
             choose_form(nodes, "explains", "explain")
         );
-        summary.extend(too_much.map(|load| format!(" {}.", load.describe("this node"))));
-        causes::with_meeting_node(context, node, Finding::new(Subject::node(node.member), summary))
+        details.extend(too_much.map(|load| format!(" {}.", load.describe("this node"))));
+        causes::with_meeting_node(context, node, Finding::new(Subject::node(node.member), headline))
+            .with_details(details)
+            .with_magnitude(rate / limit)
             .with_fluctuation(measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent))
             .in_situation(cause.situation)
     } else if let Some(load) = too_much {
@@ -124,15 +126,20 @@ fn find_excuse(context: &Context<'_>, node: Node<'_>, rate: f64) -> Option<Strin
 }
 
 fn build_publish_finding(context: &Context<'_>, node: Node<'_>, load: PublishLoad) -> Finding {
-    let summary = format!(
-        "{}. That is more than {}. {}.",
-        load.describe(&node.member.label),
-        format_byte_rate(context.limits.publish_bytes_per_second as f64),
+    let limit = context.limits.publish_bytes_per_second as f64;
+    let headline = format!("{node} sends {} of PUBLISH over the cluster bus.", load.describe_bytes());
+    let details = format!(
+        "That is more than {}, in {} messages/s, because each message goes to every node. {}.",
+        format_byte_rate(limit),
+        format_number(load.messages),
         describe_cure(node)
     );
+
     let published = context.rate_of_last_minute(node, Counter::PublishedMessages).unwrap_or(0.0);
     let count = |info: &ClusterInfo| Some(info.sum_lines(&ClusterInfo::PUBLISHED_MESSAGES));
-    Finding::new(Subject::node(node.member), summary)
+    Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(load.bytes / limit.max(1.0))
         .with_fluctuation(measure_fluctuation(context, node, published, count))
         .in_situation("publish")
 }

@@ -63,16 +63,16 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     let forgotten = list_forgotten_nodes(context);
     let is_forgotten = forgotten.iter().any(|node| node.id == member.id);
     let work = describe_last_work(context, member);
-    let summary = match describe_takeover(context, member) {
-        _ if is_forgotten => {
-            format!(
-                "Failed {role} {member} was forgotten on only some nodes, and is back in the node tables: {flags}."
-            )
-        }
-        Some(takeover) => {
-            format!("Failed {role} {member}: {takeover}.{work} The shard has one copy less; {flags}.")
-        }
-        None => format!("Failed {role} {member}: {flags}.{work}"),
+    let (headline, details) = match describe_takeover(context, member) {
+        _ if is_forgotten => (
+            format!("Failed {role} {member} was forgotten on only some nodes."),
+            format!("It is back in the node tables: {flags}."),
+        ),
+        Some((takeover, service)) => (
+            format!("Failed {role} {member}: {takeover}."),
+            format!("{service}.{work} The shard has one copy less; {flags}."),
+        ),
+        None => (format!("Failed {role} {member}: {flags}."), work),
     };
     // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
     let situation = match (member.is_up(), member.slots.is_empty()) {
@@ -82,12 +82,14 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         (_, true) => REPLACED_OR_REPLICA,
         (_, false) => "owns_slots",
     };
-    let mut finding =
-        Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
-            .in_situation(situation)
-            .with_nodes(role::WORKING, is_blocked_by_its_work(context, member).then_some(member))
-            .with_nodes(role::ABANDONED, was_replaced_by_hand(context.view, member).then_some(member))
-            .with_nodes("FORGOTTEN", forgotten);
+    let mut finding = Finding::new(Subject::node(member), headline)
+        .with_details(details)
+        .with_details(describe_bus_difference(context, member))
+        .with_magnitude(member.slots.share())
+        .in_situation(situation)
+        .with_nodes(role::WORKING, is_blocked_by_its_work(context, member).then_some(member))
+        .with_nodes(role::ABANDONED, was_replaced_by_hand(context.view, member).then_some(member))
+        .with_nodes("FORGOTTEN", forgotten);
     if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
@@ -142,17 +144,23 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     nodes
 }
 
-/// Which node serves the slots of a failed primary now; `None` if it still owns slots, or nothing shows a failover.
-fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<String> {
+/// Which node serves the slots of a failed primary now, and what that means for clients.
+/// `None` if it still owns slots, or nothing shows a failover.
+fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<(String, &'static str)> {
     let successor = context.view.find_successor(failed)?;
     let is_covered = context.view.coverage.covered == SlotSet::all();
     let served = match is_covered {
-        _ if context.history.data_losses.contains_key(&successor.id) => "lacks most of its keys",
-        true => "clients are served",
-        false => "serves its slots",
+        _ if context.history.data_losses.contains_key(&successor.id) => {
+            "The new primary lacks most of its keys"
+        }
+        true => "Clients are served",
+        false => "The new primary serves its slots",
     };
-    Some(match successor.shard == failed.shard {
-        true => format!("its replica {successor} has taken over, and {served}"),
-        false => format!("a replica has taken over, probably {successor}, and {served}"),
-    })
+    let takeover = if successor.shard == failed.shard {
+        format!("its replica {successor} has taken over")
+    } else {
+        format!("a replica has taken over, probably {successor}")
+    };
+
+    Some((takeover, served))
 }

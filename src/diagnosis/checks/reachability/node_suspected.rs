@@ -53,11 +53,17 @@ fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
     }
     *suspects[0] = suspects[0].clone().with_nodes("FIRST", [nodes[0]]);
     let name = format!("{} of {} nodes", nodes.len(), view.members.len());
-    let summary =
-        format!("Some peers do not reach {name}, which reply to this exporter. A partition may be forming.");
+    let headline = format!("Some peers do not reach {name}, which reply to this exporter.");
+    let details = "A partition may be forming.";
     let (title, nodes) =
         (format!("Broken cluster bus links ({name})"), nodes.iter().map(|node| node.id).collect());
-    Finding::join(suspects, NodeGroup { nodes, name, title, ..NodeGroup::default() }, &summary, view);
+    Finding::join(
+        suspects,
+        NodeGroup { nodes, name, title, ..NodeGroup::default() },
+        &headline,
+        details,
+        view,
+    );
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -100,30 +106,34 @@ fn build_finding(
     let bus_port = member.own_row().map(|row| row.bus_port);
     let port = bus_port.map_or_else(|| "(unknown)".to_owned(), |port| port.to_string());
     let all_peers = format_count(peers, "peer");
-    let mut summary = match (listens_on, flagged_by.count) {
-        (Some(listens_on), _) => format!(
-            "No peer can connect to the cluster bus of {member}: its server listens on port {listens_on}, and peers are told \
-             another one."
-        ),
+    let mut details = match (listens_on, flagged_by.count) {
+        (Some(port), _) => format!("Its server listens on port {port}, and peers are told another one."),
+        (None, 0) => String::new(),
+        (None, _) => format!("It is flagged by {}.", labels.join(", ")),
+    };
+    let headline = match (listens_on, flagged_by.count) {
+        (Some(_), _) => format!("No peer can connect to the cluster bus of {member}."),
         (None, 0) => format!(
             "{} of {all_peers} {} no link to {member}, but it replies to this exporter.",
             without_link.len(),
             choose_form(without_link.len(), "has", "have"),
         ),
         (None, count) => format!(
-            "{count} of {all_peers} {} {member} as PFAIL or FAIL, but it replies to this exporter: {}.",
+            "{count} of {all_peers} {} {member} as PFAIL or FAIL, but it replies to this exporter.",
             choose_form(count, "flags", "flag"),
-            labels.join(", "),
         ),
     };
     // During a split brain, nobody may open a port before the loser is saved.
     if listens_on.is_none() && view.coverage.conflicting.is_empty() {
         let count = if flagged_by.count == 0 { without_link.len() } else { flagged_by.count };
-        summary += &format!(" Is its bus port {port} open to {}?", choose_form(count, "that peer", "them"));
+        details += &format!(" Is its bus port {port} open to {}?", choose_form(count, "that peer", "them"));
     }
     let default = member.announced_address.as_ref().map(|address| u32::from(address.port) + 10_000);
     let is_default = bus_port.map(|port| default.is_none_or(|default| default == u32::from(port)));
-    let finding = Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
+    let finding = Finding::new(Subject::node(member), headline)
+        .with_details(details)
+        .with_details(describe_bus_difference(context, member))
+        .with_magnitude(flagged_by.count.max(without_link.len()) as f64)
         .with_map("suspected_by", flags)
         .with_optional_evidence("and_more", flagged_by.unnamed_count())
         .with_list("without_link", without_link.iter().take(MAX_NAMED))

@@ -57,15 +57,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         }
     }
     if let (Some(internal), Some(first)) = (internal, hidden.first()) {
-        let summary = format!(
-            "Internal addresses: {} {first} that the exporter cannot connect to, as in Docker \
-             or behind NAT. {} alive: the exporter needs an address_map.",
-            format_count_with(hidden.len(), "node announces the address", "nodes announce addresses such as"),
+        let nodes =
+            format_count_with(hidden.len(), "node announces the address", "nodes announce addresses such as");
+        let headline = format!("Internal addresses: {nodes} {first}.");
+        let details = format!(
+            "The exporter cannot connect there, as in Docker or behind NAT. {} alive: the exporter needs an \
+             address_map.",
             choose_form(hidden.len(), "Its peers see it", "Their peers see them")
         );
         // The evidence is that of the node in the summary.
         let evidence = evaluate_member(context, first).map(|own| own.evidence).unwrap_or_default();
-        let finding = Finding { evidence, ..Finding::new(Subject::nodes(&hidden), summary) };
+        let finding =
+            Finding { evidence, ..Finding::new(Subject::nodes(&hidden), headline) }.with_details(details);
         findings.insert(0, internal.describe(finding));
     }
     CheckState::from_findings(findings)
@@ -96,8 +99,9 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
         }
     };
     let cause = member.error_cause().or(member.announced_address_cause);
-    let summary = format!("No reply from {member}: {error}; {peers}.{}", describe_last_work(context, member));
-    let mut finding = build_finding(context, member, summary, error, cause);
+    let details = format!("Error: {error}; {peers}.{}", describe_last_work(context, member));
+    let mut finding = build_finding(context, member, format!("No reply from {member}."), error, cause)
+        .with_details(details);
     // Until its peers flag it, no other finding names these slots. That takes as long as the node timeout.
     if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
         finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
@@ -113,8 +117,9 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
 fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let ConnectFailure { error, cause } = find_failed_probes(member).filter(|_| !member.is_failed)?;
     let reason = error.to_string();
-    let summary = format!(
-        "No new connection to {member}: {}. It still replies on the old one, so only new clients can be affected.",
+    let headline = format!("No new connection to {member}.");
+    let details = format!(
+        "Error: {}. It still replies on the old one, so only new clients can be affected.",
         reason.trim_end_matches('.')
     );
     let situation = match is_at_connection_limit(context, member) {
@@ -123,7 +128,7 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
     };
     // The advice is for the first attempt to reach a seed, and this address has worked.
     let cause = Some(cause).filter(|_| situation == situation::LOGIN_REJECTED);
-    Some(build_finding(context, member, summary, error, cause).in_situation(situation))
+    Some(build_finding(context, member, headline, error, cause).with_details(details).in_situation(situation))
 }
 
 /// The one finding for all nodes that refuse the login of probes, if most do: the exporter's own credentials are outdated then.
@@ -136,12 +141,12 @@ fn find_refused_logins<'a>(context: &Context<'a>) -> Option<(Finding, Vec<&'a Me
         return None;
     }
     let ConnectFailure { error, cause } = find_failed_probes(refusing[0])?;
-    let summary = format!(
-        "New logins fail on {} nodes ({}). The exporter will be locked out when its old connections end.",
-        refusing.len(),
+    let headline = format!("New logins fail on {} nodes.", refusing.len());
+    let details = format!(
+        "Error: {}. The exporter will be locked out when its old connections end.",
         error.to_string().trim_end_matches('.')
     );
-    let finding = build_finding(context, refusing[0], summary, error, Some(cause));
+    let finding = build_finding(context, refusing[0], headline, error, Some(cause)).with_details(details);
     Some((
         Finding { subject: Subject::nodes(&refusing), ..finding }.in_situation(CREDENTIALS_OUTDATED),
         refusing,
@@ -155,13 +160,13 @@ fn count_not_flagging(context: &Context<'_>, member: &Member) -> usize {
 fn build_finding(
     context: &Context<'_>,
     member: &Member,
-    summary: String,
+    headline: String,
     error: &QueryError,
     cause: Option<ErrorCause>,
 ) -> Finding {
     let flagging = find_flagging_peers(context, member.id, FailureFlag::Pfail);
     let caused_by = is_at_connection_limit(context, member).then_some("clients_near_limit");
-    Finding { caused_by, ..Finding::new(Subject::node(member), summary) }
+    Finding { caused_by, ..Finding::new(Subject::node(member), headline) }
         .with_evidence("error_kind", error.kind())
         .with_evidence("error", error.to_string())
         .with_optional_evidence("advice", cause.and_then(ErrorCause::advice))

@@ -55,12 +55,11 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
         ]));
     }
     let cut_off = sides.iter().skip(1).copied().flatten();
-    let summary = format!(
-        "Network partition: {} groups of nodes flag each other as PFAIL or FAIL: {}.",
-        sides.len(),
-        descriptions.join(" | ")
-    );
-    Finding::new(Subject::nodes(cut_off.clone()), summary)
+    let headline =
+        format!("Network partition: {} groups of nodes flag each other as PFAIL or FAIL.", sides.len());
+    let details = format!("The groups are {}.", descriptions.join(" | "));
+    Finding::new(Subject::nodes(cut_off.clone()), headline)
+        .with_details(details)
         .with_nodes(role::CUTOFF, cut_off.copied())
         .with_evidence("groups", groups)
         .with_evidence("voters", Count(view.voting_primaries().count() as u64))

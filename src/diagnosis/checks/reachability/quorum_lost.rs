@@ -80,12 +80,11 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(voter.id));
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
     let verb = choose_form(reachable.count(), "is", "are");
-    let summary = format!(
-        "Quorum lost: only {} of {primaries} {verb} reachable, so no failover can happen. \
-         Required: {quorum}; missing: {}.",
-        reachable.count(),
-        missing.iter().join(", ")
+    let headline = format!(
+        "Quorum lost: only {} of {primaries} {verb} reachable, so no failover can happen.",
+        reachable.count()
     );
+    let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
     // They run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
     let (mut wrong, mut ports) = (Vec::new(), Vec::new());
@@ -95,7 +94,8 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
             ports.push(port.to_string());
         }
     }
-    let finding = Finding::new(Subject::cluster(), summary)
+    let finding = Finding::new(Subject::cluster(), headline)
+        .with_details(details)
         .with_evidence("voters", Count(voters as u64))
         .with_evidence("quorum", Count(quorum as u64))
         .with_list("present", present)

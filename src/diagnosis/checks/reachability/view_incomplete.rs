@@ -13,6 +13,7 @@ use crate::checks::addresses::InternalAddresses;
 use crate::checks::prelude::*;
 use rce_cluster::commands::Need;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::formats::join_first;
 use rce_cluster::shard::Votes;
 
 /// The situation in which the exporter does not get the complete replies of some nodes.
@@ -73,9 +74,9 @@ fn may_reach_majority(context: &Context<'_>) -> bool {
 
 fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
     let is_denied = context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Denied(_)));
-    let summary = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
-    let finding =
-        Finding::new(Subject::cluster(), summary).with_evidence("silent_voters", list_silent_voters(context));
+    let headline = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
+    let finding = Finding::new(Subject::cluster(), headline)
+        .with_evidence("silent_voters", list_silent_voters(context));
     let limited = list_nodes_with_cut_off_replies(context);
     if !limited.is_empty() {
         let summary = format!(
@@ -104,11 +105,11 @@ fn list_nodes_with_cut_off_replies<'a>(context: &Context<'a>) -> Vec<&'a Member>
 fn build_cut_off_finding(context: &Context<'_>) -> Option<Finding> {
     let limited = list_nodes_with_cut_off_replies(context);
     let error = limited.first()?.query_error()?.to_string();
-    let summary = format!(
-        "Replies cut off by {}: a single PING gets a reply, and longer replies close the connection.",
-        limited.iter().join(", ")
-    );
-    let finding = Finding::new(Subject::nodes(&limited), summary).in_situation(REPLIES_ARE_CUT_OFF);
+    let headline = format!("Replies cut off by {}.", join_first(&limited, 3));
+    let details = "A single PING gets a reply, and longer replies close the connection.";
+    let finding = Finding::new(Subject::nodes(&limited), headline)
+        .with_details(details)
+        .in_situation(REPLIES_ARE_CUT_OFF);
     Some(finding.with_evidence("error", error).with_nodes("LIMITED", limited))
 }
 
@@ -126,9 +127,10 @@ fn build_out_of_files_finding(context: &Context<'_>) -> Option<Finding> {
     let errors = &context.view.out_of_files;
     let error = errors.first()?.to_string();
     let nodes = format_count(errors.len(), "node");
-    let summary =
-        format!("Too few open files: the exporter cannot query {nodes}. The cluster may be healthy.");
-    let finding = Finding::new(Subject::cluster(), summary).in_situation("too_few_open_files");
+    let headline = format!("Too few open files: the exporter cannot query {nodes}.");
+    let details = "The cluster may be healthy.";
+    let finding =
+        Finding::new(Subject::cluster(), headline).with_details(details).in_situation("too_few_open_files");
     Some(finding.with_evidence("error", error).with_evidence("not_queried", Count(errors.len() as u64)))
 }
 
@@ -183,39 +185,31 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
             ),
         ),
     };
-    let summary = format!(
-        "Exporter locked out: {} of {nodes} {} not accept its login ({reason}), so the state of the cluster is unknown. \
-         {action}.",
-        rejecting.len(),
-        choose_form(rejecting.len(), "does", "do"),
-    );
-    let untrusted =
-        format!("Certificate not trusted: the exporter rejects that of {} of {nodes}", rejecting.len());
-    let consequence = format!("({reason}), so the state of the cluster is unknown.");
-    let (situation, summary) = match cause {
+
+    let share = format!("{} of {nodes}", rejecting.len());
+    let untrusted = format!("Certificate not trusted: the exporter rejects that of {share}.");
+    let mut details = format!("The state of the cluster is unknown ({reason}).");
+    let (situation, headline) = match cause {
         ErrorCause::UnusableTlsFile => {
-            ("unusable_tls_file", format!("TLS file unusable: the exporter cannot connect {consequence}"))
+            ("unusable_tls_file", "TLS file unusable: the exporter cannot connect.".to_owned())
         }
         ErrorCause::UnreadableSecret => (
             "unreadable_login_file",
-            format!(
-                "Exporter locked out: {} of {nodes} cannot be queried without its login file {consequence}",
-                rejecting.len()
-            ),
+            format!("Exporter locked out: {share} cannot be queried without its login file."),
         ),
-        ErrorCause::AuthorityAsCertificate => {
-            ("authority_as_certificate", format!("{untrusted} {consequence}"))
+        ErrorCause::AuthorityAsCertificate => ("authority_as_certificate", untrusted),
+        ErrorCause::CertificateWithoutNames => ("certificate_without_names", untrusted),
+        _ if cause.is_tls_setup_failure() => ("certificate_not_trusted", untrusted),
+        _ => {
+            details += &format!(" {action}.");
+            let verb = choose_form(rejecting.len(), "does", "do");
+            (situation, format!("Exporter locked out: {share} {verb} not accept its login."))
         }
-        ErrorCause::CertificateWithoutNames => {
-            ("certificate_without_names", format!("{untrusted} {consequence}"))
-        }
-        _ if cause.is_tls_setup_failure() => {
-            ("certificate_not_trusted", format!("{untrusted} {consequence}"))
-        }
-        _ => (situation, summary),
     };
+
     let errors = rejecting.iter().map(|(node, error, _)| (node, error.to_string()));
-    let finding = Finding::new(Subject::cluster(), summary)
+    let finding = Finding::new(Subject::cluster(), headline)
+        .with_details(details)
         .in_situation(situation)
         .with_map("errors", errors)
         .with_optional_evidence("advice", cause.advice())
@@ -228,14 +222,11 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
 
 fn build_missing_rights_finding(missing: &MissingRights<'_>) -> Finding {
     let rules = missing.rules();
-    let summary = format!(
-        "Required commands refused by {}: {} lacks {}.",
-        missing.members.iter().join(", "),
-        missing.describe_user(),
-        rules.join(" ")
-    );
+    let headline = format!("Required commands refused by {}.", join_first(&missing.members, 3));
+    let details = format!("There, {} lacks {}.", missing.describe_user(), rules.join(" "));
     let subject = Subject::nodes(&missing.members);
-    Finding::new(subject, summary)
+    Finding::new(subject, headline)
+        .with_details(details)
         .in_situation("missing_permissions")
         .with_nodes("DENYING", missing.members.iter().copied())
         .with_word("ACL_LINE", missing.quoted_acl_line())
@@ -246,10 +237,10 @@ fn build_missing_rights_finding(missing: &MissingRights<'_>) -> Finding {
 
 fn build_missing_command_finding(label: String, error: &QueryError) -> Finding {
     let error = error.to_string();
-    let summary = format!(
-        "Required command missing on {label}: renamed, hidden by a proxy, or not in cluster mode ({error})."
-    );
-    Finding::new(Subject::nodes([label]), summary)
+    let headline = format!("Required command missing on {label}.");
+    let details = format!("It is renamed, hidden by a proxy, or not in cluster mode ({error}).");
+    Finding::new(Subject::nodes([label]), headline)
+        .with_details(details)
         .in_situation("missing_command")
         .with_evidence("error", error)
 }

@@ -43,7 +43,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if difference <= context.limits.clock_skew_seconds {
         return Clear;
     }
-    let summary = format!(
+    let headline = format!(
         "Clock skew of at least {}, more than {}: {} is ahead of {}.",
         format_seconds(difference),
         format_seconds(context.limits.clock_skew_seconds),
@@ -56,7 +56,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     middles.sort_by(f64::total_cmp);
     let usual = middles[(middles.len() - 1) / 2];
     let wrong = if usual - behind.high > ahead.low - usual { behind } else { ahead };
-    Finding::new(Subject::nodes([ahead.node, behind.node]), summary)
+    Finding::new(Subject::nodes([ahead.node, behind.node]), headline)
         .with_evidence("ahead", &ahead.node.member.label)
         .with_evidence("behind", &behind.node.member.label)
         .with_evidence("difference", Seconds(difference))

@@ -13,16 +13,22 @@ const MAX_FORECAST: f64 = 86_400.0;
 pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>, ending: &str) -> Finding {
     let LaggingReplica { member, primary, lag, details, .. } = *replica;
     let (cause, reason) = explain_lag(context, replica);
-    let state = if replica.is_exact() { "lags" } else { "does not reply and lags up to" };
     let closes_in = estimate_link_closure(replica, cause);
+    let headline = if replica.is_exact() {
+        format!("Replica {member} lags {lag} behind its primary {primary}.")
+    } else {
+        format!("Replica {member} does not reply and lags up to {lag} behind {primary}.")
+    };
     let sentences = [
-        Some(format!("Replica {member} {state} {lag} behind its primary {primary}: {reason}.")),
+        Some(format!("Cause: {reason}.")),
         describe_trend(replica, cause),
         describe_outlook(replica, cause, closes_in),
         Some(ending.to_owned()),
     ];
     let rate = |bytes: f64| Bytes(bytes as u64);
-    let finding = Finding::new(Subject::node(member), sentences.into_iter().flatten().join(" "));
+    let finding = Finding::new(Subject::node(member), headline)
+        .with_details(sentences.into_iter().flatten().join(" "))
+        .with_magnitude(lag.bytes as f64);
     let mut finding = Finding { lacks_cause: matches!(cause, LagCause::Undecided), ..finding }
         .with_fluctuation(replica.is_exact().then_some(Gauge))
         .in_situation(cause.situation())

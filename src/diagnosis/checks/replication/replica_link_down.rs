@@ -50,10 +50,10 @@ fn join_held_replicas(context: &Context<'_>, findings: &mut [Finding]) {
     **first =
         first.clone().with_nodes(role::RESCUED, nodes.iter().copied()).with_nodes(role::PRIMARY, primaries);
     let name = format!("{} replicas", nodes.len());
-    let summary =
-        format!("{name} wait for full syncs that their primaries hold back: {}.", join_first(&nodes, 4));
+    let headline = format!("{name} wait for full syncs that their primaries hold back.");
+    let details = format!("They are {}.", join_first(&nodes, 4));
     let (title, nodes) = (format!("Held full syncs ({name})"), nodes.iter().map(|node| node.id).collect());
-    Finding::join(held, NodeGroup { nodes, name, title, ..NodeGroup::default() }, &summary, view);
+    Finding::join(held, NodeGroup { nodes, name, title, ..NodeGroup::default() }, &headline, &details, view);
 }
 
 /// Rejected logins per second that show that a replica cannot log in. It tries once per second.
@@ -75,11 +75,12 @@ fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<Ch
     let line = context.view.connection_at_primary(replica).filter(|line| line.acked_offset == 0)?;
     let primary = context.view.member(replica.primary?)?;
     let when = if line.state == "online" { "since it connected" } else { "in its full sync" };
-    let summary = format!(
-        "Replication link down: replica {replica} does not reply, and has acknowledged no data to {primary} {when}.{}",
-        describe_last_work(context, replica)
-    );
-    let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
+    let headline = format!("Replication link down: replica {replica} does not reply.");
+    let details =
+        format!("It has acknowledged no data to {primary} {when}.{}", describe_last_work(context, replica));
+    let finding = Finding::new(Subject::node(replica), headline)
+        .with_details(details)
+        .with_evidence("primary", &primary.label);
     Some(
         finding
             .with_nodes(role::PRIMARY, [primary])
@@ -109,13 +110,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let versions =
         primary.and_then(|primary| describe_incompatible_versions(node, context.replying_node(primary.id)?));
     let primary_label = primary.map_or("its primary".to_owned(), |primary| primary.label.to_string());
-    let summary = format!(
-        "Replication link down{}: replica {node} has no link to {primary_label}{}.",
-        describe_duration(link),
-        describe_sync(node, link)
-    );
+    let duration = describe_duration(link);
+    let headline = format!("Replication link down{duration}: replica {node} has no link to {primary_label}.");
+    let details = describe_sync(node, link);
     let (keys, primary_keys) = (node.member.keys(), primary.and_then(Member::keys));
-    let mut finding = Finding::new(Subject::node(node.member), summary)
+    let mut finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(link.down_seconds.unwrap_or(0) as f64)
         .with_nodes(role::PRIMARY, primary)
         .with_optional_evidence("down", link.down_seconds.map(|down| Seconds(down as f64)))
         .with_evidence("sync_in_progress", link.sync_in_progress)
@@ -167,11 +168,11 @@ fn describe_duration(link: &PrimaryLink) -> String {
 
 fn describe_sync(node: Node<'_>, link: &PrimaryLink) -> String {
     if node.snapshot.is_loading() {
-        return "; it is loading the received dataset".to_owned();
+        return "It is loading the received dataset.".to_owned();
     }
     match (link.sync_in_progress, link.sync_read_bytes) {
-        (true, 0) => "; it has requested a full sync and received nothing yet".to_owned(),
-        (true, read) => format!("; a full sync is in progress, {} received", format_bytes(read)),
+        (true, 0) => "It has requested a full sync and received nothing yet.".to_owned(),
+        (true, read) => format!("A full sync is in progress, {} received.", format_bytes(read)),
         (false, _) => String::new(),
     }
 }

@@ -35,15 +35,14 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(fate) = describe_primary(context, own.primary, link_up) else { return Clear };
     let primary = own.primary.map(|id| context.label(id));
     let slots = own.primary.and_then(|id| context.view.member(id)).map(|primary| primary.slots.clone());
-    let summary = format!(
-        "Orphaned replica {node}: it follows {}, which {fate}.",
-        primary.as_deref().unwrap_or("no primary")
-    );
+    let headline = format!("Orphaned replica {node} has no working primary in the cluster.");
+    let details = format!("It follows {}, which {fate}.", primary.as_deref().unwrap_or("no primary"));
     let situation = match &slots {
         Some(slots) if !slots.is_empty() => "primary_still_owns_slots",
         _ => "another_node_owns_the_slots",
     };
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
         .with_optional_evidence("primary", primary.as_ref())
         .with_optional_evidence("primary_id", own.primary.map(|id| id.to_string()))
         .with_evidence("fate", fate)

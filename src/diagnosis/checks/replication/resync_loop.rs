@@ -64,9 +64,13 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     }
     let window = context.limits.full_resyncs_window_seconds;
     let full_syncs = format_count(unexplained, "full sync");
-    let summary = format!("{full_syncs} of shard {shard} within {}", format_seconds(window));
     let primary = context.replying_primaries().find(|node| node.member.shard == *shard);
-    let mut finding = Finding::new(Subject::shard(shard), summary)
+    let source =
+        primary.map_or_else(|| format!("shard {shard}"), |primary| format!("the shard of {primary}"));
+    let headline = format!("{full_syncs} of {source} within {}.", format_seconds(window));
+
+    let mut finding = Finding::new(Subject::shard(shard), headline)
+        .with_magnitude(unexplained as f64)
         .with_evidence("full_resyncs", Count(unexplained))
         .with_evidence("limit", Count(limit))
         .with_evidence("window", Seconds(window))
@@ -79,7 +83,6 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     let is_by_restarts = cut_off == 0 && count_syncs_by_restarts(context, &restarts) * 2 > all;
     let restarts = Restarts::new(restarts);
     if let Some(restarts) = restarts.as_ref().filter(|_| is_by_restarts) {
-        finding.summary.push('.');
         let finding = finding.with_optional_evidence("primary", primary.map(|node| &node.member.label));
         return Some(restarts.explain(context, finding));
     }
@@ -106,7 +109,7 @@ fn count_syncs_by_restarts(context: &Context<'_>, restarts: &[&Restart]) -> u64 
     restarts.iter().map(|restart| context.view.followers(restart.node).count().max(1) as u64).sum()
 }
 
-/// Ends the first sentence with why the full syncs repeat, and adds the steps against it. The last but one was `since` seconds ago.
+/// Adds why the full syncs repeat, and the steps against it. The last but one was `since` seconds ago.
 fn add_reason(
     context: &Context<'_>,
     mut finding: Finding,
@@ -134,7 +137,7 @@ fn add_reason(
         None => backlog.filter(|backlog| *backlog < written),
     };
     finding.summary += &match &versions {
-        Some(versions) => format!(", because a replica may be unable to load the data: {versions}."),
+        Some(versions) => format!(" That is because a replica may be unable to load the data: {versions}."),
         None => describe_cause(short, failing, is_cut_off),
     };
     if let (Some(size), Some(holds)) = (backlog, holds) {
@@ -166,17 +169,19 @@ fn add_reason(
     }
 }
 
-/// The end of the first sentence. `short` is the size of a buffer that does not hold the writes.
+/// The sentence about the cause, with a space before it. `short` is the size of a buffer that does not hold the writes.
 fn describe_cause(short: Option<u64>, failing: Option<&Member>, is_cut_off: bool) -> String {
     const CUT_OFF: &str = "disconnects a replica at its output buffer limit";
     match (short.map(format_bytes), failing) {
-        _ if is_cut_off => format!(", because the primary {CUT_OFF}."),
-        (Some(limit), Some(_)) => format!(", probably because the primary {CUT_OFF} ({limit})."),
-        (Some(_), None) => ", probably because a link breaks for longer than the backlog lasts.".to_owned(),
+        _ if is_cut_off => format!(" That is because the primary {CUT_OFF}."),
+        (Some(limit), Some(_)) => format!(" That is probably because the primary {CUT_OFF} ({limit})."),
+        (Some(_), None) => {
+            " That is probably because a link breaks for longer than the backlog lasts.".to_owned()
+        }
         (None, Some(replica)) => format!(
-            ", because {replica} completes none of them: it cannot store the data, its link breaks, or the child process of its primary is killed."
+            " That is because {replica} completes none of them: it cannot store the data, its link breaks, or the child process of its primary is killed."
         ),
-        (None, None) => ".".to_owned(),
+        (None, None) => String::new(),
     }
 }
 

@@ -34,7 +34,8 @@ fn build_finding(
 ) -> Finding {
     let fallback = describe_fallback(primary);
     let cause = fallback.unwrap_or("its packets to the primary are probably lost");
-    Finding::new(Subject::node(replica), format!("Replica {replica} {state}: {cause}. {ending}"))
+    Finding::new(Subject::node(replica), format!("Replica {replica} {state}."))
+        .with_details(format!("Cause: {cause}. {ending}"))
         .in_situation(if fallback.is_some() { situation } else { "link_is_stalled" })
         .with_nodes(role::PRIMARY, [primary])
         .with_evidence("primary", &primary.label)
@@ -65,18 +66,17 @@ pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) ->
     if rate <= 2.0 * PING_BYTES / ping_period {
         return Some(Clear);
     }
-    let state = format!(
-        "has received no write from {primary} for {}, although its link is up",
-        format_seconds(silence)
-    );
+    let state = format!("has received no write from {primary} for {}", format_seconds(silence));
     let finding = build_finding(
         replica,
         primary.member,
-        [&state, "A failover would lose these writes."],
+        [&state, "Its link is up, but a failover would lose these writes."],
         "stream_has_not_begun",
     );
-    let finding =
-        finding.with_evidence("behind", Seconds(silence)).with_evidence("behind_limit", Seconds(limit));
+    let finding = finding
+        .with_magnitude(rate * silence)
+        .with_evidence("behind", Seconds(silence))
+        .with_evidence("behind_limit", Seconds(limit));
     Some(finding.with_fluctuation(Fluctuation::Age).into())
 }
 
@@ -98,11 +98,13 @@ pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> 
         return None;
     }
     let certainty = if count_calls(primary, "replconf", CallField::Rejected) > 0 { "" } else { "probably " };
-    let summary = format!(
-        "Replication link unstable: {primary} {certainty}refuses REPLCONF, and closes the link of replica {replica} at each \
-         acknowledgement. WAIT does not count this replica."
+    let headline = format!("Replication link unstable: {primary} {certainty}refuses REPLCONF.");
+    let details = format!(
+        "It closes the link of replica {replica} at each acknowledgement. WAIT does not count this replica."
     );
-    let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
+    let finding = Finding::new(Subject::node(replica), headline)
+        .with_details(details)
+        .with_evidence("primary", &primary.label);
     Some(
         finding.with_nodes(role::PRIMARY, [primary]).with_fluctuation(Gauge).in_situation("replconf_refused"),
     )

@@ -82,7 +82,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
-    let summary = match refused[..] {
+    let headline = match refused[..] {
         [("OOM", rate, _)] => describe_full_memory(node, rate),
         _ => format!("Commands refused by {node}: {}.", rates.join(", ")),
     };
@@ -100,7 +100,8 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         [("NOREPLICAS", ..)] => (Some("Too few replicas for writes"), None),
         _ => (None, None),
     };
-    let finding = Finding { title, caused_by, ..Finding::new(subject, summary) }
+    let finding = Finding { title, caused_by, ..Finding::new(subject, headline) }
+        .with_magnitude(refused.iter().map(|(_, rate, _)| rate).sum())
         .in_situation(situation)
         .with_nodes(role::NODE, [node.member])
         .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
@@ -118,5 +119,5 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
 
 fn describe_full_memory(node: Node<'_>, rate: f64) -> String {
     let limit = node.maxmemory().map(|limit| format!(" of {}", format_bytes(limit))).unwrap_or_default();
-    format!("Memory full: {node} has reached its maxmemory{limit}, and refuses writes ({rate:.1}/s OOM).")
+    format!("Memory full: {node} refuses writes ({rate:.1}/s OOM) at its maxmemory{limit}.")
 }

@@ -47,8 +47,11 @@ pub(super) fn describe_logins(
         ),
         ErrorLevel::Tolerated => ("Refused logins", " Other clients are served."),
     };
-    let summary = format!("{start}: {node} has refused {}{duration}.{end}", refused.join(" and "));
-    Finding { summary, ..finding }.in_situation("logins_are_refused")
+
+    finding
+        .with_headline(format!("{start} on {node} ({}).", format_rate(rates.refused_logins())))
+        .with_details(format!("It has refused {}{duration}.{end}", refused.join(" and ")))
+        .in_situation("logins_are_refused")
 }
 
 pub(super) fn describe_errors(
@@ -83,12 +86,21 @@ pub(super) fn describe_errors(
             find_only_code(rates),
         ),
     };
-    let with_code = code.map(|code| format!(" with {}", format_code(code))).unwrap_or_default();
-    let mut summary = format!("{what} failed{with_code}{duration} ({}).", format_rate(rate));
+    let mut details = String::new();
+    let with_code = match code {
+        Some(OTHER) => {
+            details += "The replies have an error code of a script or module.";
+            String::new()
+        }
+        Some(code) => format!(" with {code}"),
+        None => String::new(),
+    };
+    let headline = format!("{what} failed{with_code}{duration} ({}).", format_rate(rate));
+
     if code.is_none() || !are_equal(rate, all) {
         let errors =
             rates.own_errors().take(MAX_NAMED).map(|(code, rate)| format!("{code} {}", format_rate(rate)));
-        summary += &format!(" Errors: {}.", errors.format(", "));
+        details += &format!(" Errors: {}.", errors.format(", "));
     }
     let failing = list_failing_commands(rates);
     if !is_alone && !failing.is_empty() {
@@ -96,9 +108,9 @@ pub(super) fn describe_errors(
             .iter()
             .take(MAX_NAMED)
             .map(|it| format!("{} {}", format_command(&it.name), format_rate(it.failed)));
-        summary += &format!(" Failing commands: {}.", named.format(", "));
+        details += &format!(" Failing commands: {}.", named.format(", "));
     }
-    Finding { summary, ..finding }
+    finding.with_headline(headline).with_details(details)
 }
 
 /// The commands that fail, most first. A script precedes the command inside it that fails as often.
@@ -131,8 +143,4 @@ fn find_only_code(rates: &RequestRates) -> Option<&'static str> {
 
 fn are_equal(one: f64, other: f64) -> bool {
     (one - other).abs() <= one.max(other) * TOLERANCE
-}
-
-fn format_code(code: &str) -> &str {
-    if code == OTHER { "an error code of a script or module" } else { code }
 }

@@ -94,6 +94,7 @@ fn build_finding<'a>(
     }
     let failing = list_failing_commands(rates);
     finding
+        .with_magnitude(rates.failed().max(rates.refused_logins()))
         .with_fluctuation((errors.level < ErrorLevel::Severe).then_some(Fluctuation::Errors))
         .with_map("errors", rates.errors.iter().map(|(code, rate)| (code, PerSecond(*rate))))
         .with_map(

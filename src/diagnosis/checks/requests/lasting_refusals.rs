@@ -43,18 +43,18 @@ pub(super) fn find_lasting_refusals(context: &Context<'_>, node: Node<'_>) -> Op
     if context.view.polled_at.seconds_since(since) < MIN_SECONDS {
         return None;
     }
-    let (why, situation, caused_by) = match code {
-        "BUSY" => (", because long scripts block it", "scripts_block_the_node", None),
-        "LOADING" => (", because it is loading its keys", "replica_refuses_reads", None),
-        "MASTERDOWN" => (", because it is not in sync with its primary", "replica_refuses_reads", None),
-        "CLUSTERDOWN" => {
-            (", because it reports cluster_state:fail", "replica_refuses_reads", Some("node_failed"))
-        }
+    let (details, situation, caused_by) = match code {
+        "BUSY" => ("That is because long scripts block it.", "scripts_block_the_node", None),
+        "LOADING" => ("It is loading its keys.", "replica_refuses_reads", None),
+        "MASTERDOWN" => ("It is not in sync with its primary.", "replica_refuses_reads", None),
+        "CLUSTERDOWN" => ("It reports cluster_state:fail.", "replica_refuses_reads", Some("node_failed")),
         _ => ("", "replica_refuses_reads", None),
     };
     let role = if node.member.is_primary() { "Primary" } else { "Replica" };
-    let summary = format!("{role} {node} refuses {} requests/s with {code}{why}.", format_number(rate));
-    let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
+    let headline = format!("{role} {node} refuses {} requests/s with {code}.", format_number(rate));
+    let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), headline) }
+        .with_details(details)
+        .with_magnitude(rate)
         .with_fluctuation(Fluctuation::Errors)
         .in_situation(situation)
         .with_nodes(role::PRIMARY, context.view.primary_of(node.member))

@@ -44,10 +44,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Clear;
     }
     let role = node.member.role.map_or("node", |role| role.as_str());
-    let summary = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
+    let headline = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
     let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
     let latest = ["MOVED", "ASK"].map(|code| rate_of_refusals(context, node, code)).into_iter().sum();
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = Finding::new(Subject::node(node.member), headline)
+        .with_magnitude(redirects)
         .with_fluctuation(Fluctuation::from_rates(moved + ask, latest))
         .in_situation(situation)
         .with_evidence("moved", PerSecond(moved))

@@ -79,16 +79,19 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
 
 fn find_ignored_redirects(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
     let redirects = find_requests(context, node)?.redirects.filter(|redirects| redirects.code == MOVED)?;
-    let summary = format!(
-        "Clients do not follow the redirects of {node}: at least {} requests/s have failed with MOVED for {}. A client probably runs without \
-         cluster mode.",
+    let headline = format!(
+        "At least {} requests/s to {node} have failed with MOVED for {}.",
         format_number(redirects.mean_rate),
         format_seconds(context.view.polled_at.seconds_since(redirects.since))
     );
+    let details = "Clients do not follow the redirects. A client probably runs without cluster mode.";
+
     let is_old_primary =
         context.history.failover_traffic.iter().any(|it| it.is_missing && it.old_primary == node.member.id);
     let caused_by = is_old_primary.then_some("failover_traffic_missing");
-    let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
+    let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), headline) }
+        .with_details(details)
+        .with_magnitude(redirects.mean_rate)
         .in_situation("redirects_are_not_followed")
         .with_nodes(role::NODE, [node.member])
         .with_map("errors", [(MOVED, PerSecond(redirects.mean_rate))]);
@@ -139,11 +142,12 @@ fn compare_with_minimum<'a>(
     if successful >= f64::from(minimum) {
         return Clear;
     }
-    let summary = format!(
+    let headline = format!(
         "Too few requests: {} succeed {place}, expected at least {minimum}/s.",
         format_rate(successful)
     );
-    Finding::new(subject, summary)
+    Finding::new(subject, headline)
+        .with_magnitude(f64::from(minimum) - successful)
         .in_situation("too_few_requests")
         .with_nodes(role::NODE, tested)
         .with_evidence("successful", PerSecond(successful))

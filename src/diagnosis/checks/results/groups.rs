@@ -79,11 +79,17 @@ fn join_group<'a>(
         (it.fluctuation.is_some(), *severity, find_rank(check).unwrap_or(usize::MAX))
     });
     let findings = parts.iter().map(|(_, check, finding)| (*check, &**finding)).collect_vec();
-    let (mut group, summary) = summary::describe_group(context, away, &findings, impact);
+    let (mut group, text) = summary::describe_group(context, away, &findings, impact);
     if !has_steps_for_all(findings[0].0, away) {
         group.roles = roles::assign_roles(context, &nodes, &findings, apart.into_values()).placeholders;
     }
-    Finding::join(parts.into_iter().map(|(.., finding)| finding).collect(), group, &summary, view);
+    Finding::join(
+        parts.into_iter().map(|(.., finding)| finding).collect(),
+        group,
+        &text.headline,
+        &text.details,
+        view,
+    );
 }
 
 /// Whether the steps for a group must leave the shard of this finding alone, or the whole cluster if it has none.

@@ -28,6 +28,7 @@ use super::missing_databases::find_replicas_with_fewer_databases;
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
+use rce_cluster::model::formats::join_first;
 use rce_cluster::model::service::SELF_HOSTED;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -194,9 +195,14 @@ fn build_finding(drifted: &[(&'static str, NodesByValue<'_>)], changes: &[Settin
         evidence.push((name, nodes));
     }
     let noun = if differences.len() == 1 { "setting differs" } else { "settings differ" };
-    let summary = format!("{} {noun} between nodes: {}.", differences.len(), differences.join("; "));
+    let names = join_first(drifted.iter().map(|(name, _)| name), 1);
+    let headline = format!("{} {noun} between nodes: {names}.", differences.len());
+    let details = format!("Found: {}.", differences.join("; "));
     let labels = changes.iter().map(|change| &change.node.label).sorted().dedup();
-    with_changes(Finding::new(Subject::nodes(labels), summary).with_map("settings", evidence), changes)
+    with_changes(
+        Finding::new(Subject::nodes(labels), headline).with_details(details).with_map("settings", evidence),
+        changes,
+    )
 }
 
 /// Gives the class of clients that has two names the one that all versions accept.

@@ -35,6 +35,7 @@ use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
+use rce_cluster::model::formats::join_first;
 use rules::{RULES, Risk, Rule};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -121,9 +122,20 @@ fn build_finding(
         return None;
     }
     let labels: BTreeSet<Arc<str>> = risky.iter().flat_map(|setting| setting.nodes.keys().cloned()).collect();
-    let settings: Vec<String> = risky.iter().filter_map(describe).collect();
-    let noun = if settings.len() == 1 { "setting" } else { "settings" };
-    let summary = format!("{} risky {noun}: {}.", settings.len(), settings.join("; "));
+
+    let count = format_count(risky.len(), "risky setting");
+    let nodes = join_first(&labels, 1);
+    let (headline, details) = match &risky[..] {
+        [only] => {
+            let (_, risk) = only.nodes.values().next()?;
+            (format!("{count} on {nodes}: {}.", only.rule.setting), format!("Risk: {}.", risk.why))
+        }
+        _ => {
+            let risks = risky.iter().filter_map(describe).join("; ");
+            (format!("{count} on {nodes}."), format!("Risks: {risks}."))
+        }
+    };
+
     let evidence: Vec<_> = risky.iter().map(list_nodes).collect();
     let needs_rates =
         risky.iter().all(|risky| [BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT].contains(&risky.rule.setting));
@@ -136,7 +148,8 @@ fn build_finding(
             changes.push(change);
         }
     }
-    let finding = Finding::new(Subject::nodes(labels), summary)
+    let finding = Finding::new(Subject::nodes(labels), headline)
+        .with_details(details)
         .with_evidence("settings", evidence)
         .with_fluctuation(fluctuation);
     Some(with_changes(finding, &changes).in_situation(situation))

@@ -67,23 +67,19 @@ fn find_value_of_others<'a>(context: &Context<'a>, row: &EmergencyValue) -> Opti
 }
 
 fn build_left_over(row: &EmergencyValue, holders: &Holders<'_>) -> Option<Finding> {
-    let summary = format!(
-        "Emergency value left behind: {} since an outage that is over. {}",
-        describe_holders(row, holders)?,
-        row.risk
-    );
+    let headline = format!("Emergency value left behind: {}.", describe_holders(row, holders)?);
+    let details = format!("It has been so since an outage that is over. {}", row.risk);
     let situation = if row.protects_file { "automatic_saves_left_off" } else { "emergency_value_left" };
-    Some(build_finding(row, holders, summary).in_situation(situation))
+    Some(build_finding(row, holders, headline).with_details(details).in_situation(situation))
 }
 
 fn build_suspected(row: &EmergencyValue, holders: &Holders<'_>) -> Option<Finding> {
-    let summary = format!(
-        "Possible emergency value: {}, but other nodes have {}. It may be left from an outage. {}",
-        describe_holders(row, holders)?,
-        holders.first()?.1,
-        row.risk
-    );
-    Some(build_finding(row, holders, summary).in_situation("emergency_value_suspected"))
+    let headline = format!("Possible emergency value: {}.", describe_holders(row, holders)?);
+    let details =
+        format!("Other nodes have {}. It may be left from an outage. {}", holders.first()?.1, row.risk);
+    Some(
+        build_finding(row, holders, headline).with_details(details).in_situation("emergency_value_suspected"),
+    )
 }
 
 /// Names the setting, its value and the nodes; `None` without nodes.
@@ -96,10 +92,10 @@ fn describe_holders(row: &EmergencyValue, holders: &Holders<'_>) -> Option<Strin
     Some(format!("{} is {} on {place}", row.setting, quote_for_shell(row.value)))
 }
 
-fn build_finding(row: &EmergencyValue, holders: &Holders<'_>, summary: String) -> Finding {
+fn build_finding(row: &EmergencyValue, holders: &Holders<'_>, headline: String) -> Finding {
     let nodes = holders.iter().map(|(node, _)| *node);
     let values = EvidenceValue::map([(row.value, EvidenceValue::list(nodes.clone()))]);
-    Finding::new(Subject::nodes(nodes.clone()), summary)
+    Finding::new(Subject::nodes(nodes.clone()), headline)
         .with_map("settings", [(row.setting, values)])
         .with_nodes("LEFT", nodes)
         .with_word("SETTING", row.setting)

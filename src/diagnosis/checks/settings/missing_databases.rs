@@ -30,13 +30,15 @@ pub(super) fn compare_databases(primary: Node<'_>, replica: Node<'_>) -> Option<
         0 => "The primary has no keys in these databases now.".to_owned(),
         _ => format!("The primary has {} in these databases.", format_count(keys, "key")),
     };
-    let summary = format!(
-        "Replica {replica} has {SETTING} {own} and its primary {primary} has {needed}, so the replica applies the writes \
-         for the databases that it lacks to a wrong database. {state}"
+    let headline = format!("Replica {replica} has {SETTING} {own} and its primary {primary} has {needed}.");
+    let details = format!(
+        "So the replica applies the writes for the databases that it lacks to a wrong database. {state}"
     );
     let nodes = [(own, replica), (needed, primary)];
     let values = nodes.map(|(value, node)| (value, EvidenceValue::list([node])));
-    let finding = Finding::new(Subject::node(replica.member), summary)
+    let finding = Finding::new(Subject::node(replica.member), headline)
+        .with_details(details)
+        .with_magnitude(keys as f64)
         .in_situation("replica_lacks_databases")
         .with_map("settings", [(SETTING, EvidenceValue::map(values))])
         .with_evidence("keys_in_missing_databases", Count(keys))

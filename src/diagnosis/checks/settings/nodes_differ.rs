@@ -12,6 +12,7 @@ mod users;
 use super::known_settings::find_disabled_config;
 use super::missing_databases::compare_databases;
 use crate::checks::prelude::*;
+use rce_cluster::model::formats::join_first;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_differ",
@@ -67,11 +68,13 @@ pub fn find_handover_risks(context: &Context<'_>, primary: NodeId, replica: Node
     risks
 }
 
-/// The summary of a finding about so many things of one kind: `2 users differ between nodes: …; ….`
-fn summarize(noun: &str, count: usize, differences: &[String]) -> String {
+/// Creates a finding about so many things of one kind, which differ on these nodes.
+fn start_finding(nodes: &[&Member], noun: &str, count: usize, differences: &[String]) -> Finding {
     let subject = if count == 1 { format!("1 {noun} differs") } else { format!("{count} {noun}s differ") };
     let more = if count > MAX_NAMED { format!("; and {} more", count - MAX_NAMED) } else { String::new() };
-    format!("{subject} between nodes: {}{more}.", differences.iter().take(MAX_NAMED).join("; "))
+
+    Finding::new(Subject::nodes(nodes), format!("{subject} between nodes, on {}.", join_first(nodes, 1)))
+        .with_details(format!("Found: {}{more}.", differences.iter().take(MAX_NAMED).join("; ")))
 }
 
 /// These nodes, each of them once and in the order of their labels.

@@ -9,11 +9,13 @@ const SETTING: &str = "repl-diskless-sync-delay";
 /// Describes the long delay of a node; `None` if it has none.
 pub fn find_long_sync_delay(node: &Member) -> Option<Finding> {
     let delay = node.hold_seconds()?;
-    let summary = format!(
-        "Full syncs are held back: {SETTING} is {delay} on {node}. A new or restarted replica of this node gets no keys until that \
-         delay has passed."
-    );
-    Some(Finding::new(Subject::node(node), summary).with_evidence("sync_delay", Seconds(delay as f64)))
+    let headline = format!("Full syncs are held back: {SETTING} is {delay} on {node}.");
+    let details = "A new or restarted replica of this node gets no keys until that delay has passed.";
+    Some(
+        Finding::new(Subject::node(node), headline)
+            .with_details(details)
+            .with_evidence("sync_delay", Seconds(delay as f64)),
+    )
 }
 
 pub(super) fn find_held_syncs(context: &Context<'_>) -> Vec<Finding> {

@@ -34,11 +34,13 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn build_finding(versions: &BTreeMap<String, Vec<Node<'_>>>) -> Finding {
     let (counts, evidence) = super::config_drift::describe_values(versions);
-    let summary = format!("{} server versions in one cluster: {counts}.", versions.len());
+    let headline = format!("{} server versions in one cluster.", versions.len());
+    let details = format!("Found: {counts}.");
     let products: BTreeSet<&str> = versions.keys().filter_map(|version| version.split(' ').next()).collect();
     let numbers =
         versions.keys().filter_map(|version| version.split(' ').nth(1)?.parse::<ServerVersion>().ok());
-    Finding::new(Subject::cluster(), summary)
+    Finding::new(Subject::cluster(), headline)
+        .with_details(details)
         .with_evidence("versions", evidence)
         .with_word("VERSION", numbers.max().map_or_else(String::new, |newest| newest.to_string()))
         .in_situation(if products.len() == 1 { "upgrade_is_not_complete" } else { "redis_and_valkey" })

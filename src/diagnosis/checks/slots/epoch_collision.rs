@@ -36,8 +36,11 @@ fn share_node_table(view: &ClusterView, one: &Member, other: &Member) -> bool {
 fn build_finding(context: &Context<'_>, epoch: u64, members: &[&Member]) -> Finding {
     let names = members.iter().join(", ");
     let slots = members.iter().map(|member| (member, member.slots.clone()));
-    let summary = format!("{} primaries share configuration epoch {epoch}: {names}.", members.len());
-    Finding::new(Subject::nodes(members), summary)
+    let headline = format!("{} primaries share configuration epoch {epoch}.", members.len());
+    let details = format!("They are {names}.");
+    Finding::new(Subject::nodes(members), headline)
+        .with_details(details)
+        .with_magnitude(members.len() as f64)
         .with_nodes(role::PRIMARY, members.iter().copied())
         .with_evidence("epoch", Count(epoch))
         .with_optional_evidence("current_epoch", context.view.current_epoch.map(Count))

@@ -13,16 +13,18 @@ pub(super) fn find_repeated_handovers(context: &Context<'_>, owner: &Member) -> 
         .filter_map(|it| Some((it.cluster_info()?.count_handover_requests(), it)));
     let replica =
         requests.filter(|(count, _)| *count > 0).max_by_key(|(count, _)| *count).map(|(_, replica)| replica);
-    let mut summary = format!(
-        "{} manual failovers have timed out since {}, and each has paused the writes of {owner} for seconds.",
+    let headline = format!(
+        "{} manual failovers have timed out since {} on {owner}.",
         failed.count,
         context.view.format_time(failed.first_at)
     );
+    let mut details = "Each has paused its writes for seconds.".to_owned();
     if let Some(replica) = replica {
         let why = link_down_reason(replica).map(|why| format!(", and {why}")).unwrap_or_default();
-        summary += &format!(" {replica} gets CLUSTER FAILOVER{why}.");
+        details += &format!(" {replica} gets CLUSTER FAILOVER{why}.");
     }
-    let finding = Finding::new(Subject::shard(&owner.shard), summary)
+    let finding = Finding::new(Subject::shard(&owner.shard), headline)
+        .with_details(details)
         .in_situation("handovers_time_out")
         .with_nodes(role::NODE, [owner])
         .with_nodes(role::REPLICA, replica)

@@ -10,6 +10,7 @@ use crate::checks::impact::measure_impact;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_nodes::NodeTable;
+use rce_cluster::model::formats::join_first;
 use rce_cluster::model::impact::Effect;
 
 /// The situation in which nodes have a different slot map because they are cut off from the owner.
@@ -90,8 +91,10 @@ fn build_finding(
     slots: SlotSet,
 ) -> Finding {
     let (usual, different) = (owners_of(context, reference, &slots), owners_of(context, table, &slots));
-    let summary = format!(
-        "Slot maps differ: slots {slots} belong to {} on {}, and to {} on {}.",
+    let count = format_count(slots.len(), "slot");
+    let headline = format!("Slot maps differ on {}, in {count}.", join_first(&deviating, 1));
+    let details = format!(
+        "Slots {slots} belong to {} on {}, and to {} on {}.",
         join_names(&different),
         deviating.iter().join(", "),
         join_names(&usual),
@@ -106,7 +109,9 @@ fn build_finding(
         (false, true) => "deleted_on_the_owner",
         (false, false) => CUT_OFF_FROM_THE_OWNER,
     };
-    let finding = Finding::new(Subject::slots(slots.clone(), &deviating), summary)
+    let finding = Finding::new(Subject::slots(slots.clone(), &deviating), headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
         .in_situation(situation)
         .with_nodes("DEVIATING", deviating.iter().copied())
         .with_nodes(role::WINNER, deviating.iter().find_map(|node| find_failed_winner(context, node)))

@@ -81,13 +81,21 @@ fn build_finding(
     let gaps = gaps.iter().copied().filter(|gap| !gap.slots.is_disjoint(&slots)).collect_vec();
     let (first, last) = (gaps.first()?, gaps.last()?);
     let total = gaps.iter().map(|gap| gap.seconds).sum();
-    let summary = format!(
-        "{} gaps in the service of slots {slots} within {}, {} in total",
+
+    let (which, details) = if slots.ranges().len() == 1 {
+        (format!("slots {slots}"), String::new())
+    } else {
+        (format!("{} slots", slots.len()), format!("The slots are {slots}."))
+    };
+    let headline = format!(
+        "{} gaps in the service of {which} of {owner} within {}, {} in total.",
         gaps.len(),
         format_seconds(context.view.polled_at.seconds_since(first.began_at)),
         format_seconds(total)
     );
-    let mut finding = Finding::new(Subject::shard(&owner.shard), summary)
+    let mut finding = Finding::new(Subject::shard(&owner.shard), headline)
+        .with_details(details)
+        .with_magnitude(total)
         .with_evidence("slots", slots)
         .with_evidence("gaps", Count(gaps.len() as u64))
         .with_evidence("unserved", Seconds(total))
@@ -99,10 +107,7 @@ fn build_finding(
     let mut others = gaps.clone();
     others.retain(|gap| !restarts.iter().any(|restart| gap.overlaps(restart)));
     match Restarts::new(restarts) {
-        Some(restarts) if others.len() * 2 <= gaps.len() => {
-            finding.summary.push('.');
-            Some(restarts.explain(context, finding))
-        }
+        Some(restarts) if others.len() * 2 <= gaps.len() => Some(restarts.explain(context, finding)),
         Some(restarts) => Some(restarts.mention(add_reason(context, finding, owner, &others, gaps.len())?)),
         None => add_reason(context, finding, owner, &others, gaps.len()),
     }
@@ -128,11 +133,11 @@ fn add_reason(
     let node = context.view.member_by_label(label).unwrap_or(owner);
     let alike = gaps.iter().filter(|gap| gap.reason == last.reason && gap.owner == last.owner).count();
     let share = if alike == count { "each".to_owned() } else { alike.to_string() };
-    finding.summary += &format!(": in {share} of them, {label} {cause}.");
+    finding.summary += &format!(" In {share} of them, {label} {cause}.");
     if let Some(handovers) =
         find_repeated_handovers(context, owner).filter(|_| last.reason == GapReason::WritesPaused)
     {
-        return Some(Finding { evidence: finding.evidence, ..handovers });
+        return Some(Finding { evidence: finding.evidence, magnitude: finding.magnitude, ..handovers });
     }
     let stall = find_stall_since(context, node.id, gaps.first()?.began_at);
     finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));

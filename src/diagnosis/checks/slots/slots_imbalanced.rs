@@ -26,14 +26,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if above <= context.limits.slots_imbalance_ratio {
         return Clear;
     }
-    let summary = format!(
+    let headline = format!(
         "{} slots on {largest}, {:.0} % more than the mean of {mean:.0} over {} primaries.",
         largest.slots.len(),
         above * 100.0,
         owners.len()
     );
     let slots = owners.iter().map(|owner| (owner, Count(owner.slots.len().into())));
-    Finding::new(Subject::cluster(), summary)
+    Finding::new(Subject::cluster(), headline)
         .with_evidence("above_mean", Ratio(above))
         .with_evidence("limit", Ratio(context.limits.slots_imbalance_ratio))
         .with_evidence("mean", Count(mean as u64))

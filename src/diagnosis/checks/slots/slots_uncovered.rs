@@ -21,7 +21,7 @@ use crate::checks::node_states::{Restarts, describe_last_work, list_restarts};
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::event_log::restart::RestartSign;
-use rce_cluster::model::formats::format_percent;
+use rce_cluster::model::formats::{capitalize, format_percent};
 use rce_cluster::model::impact::Effect;
 use rce_cluster::shard::{describe_outdated_epoch, failover_candidates, find_winner};
 
@@ -152,13 +152,17 @@ fn start_finding(
     let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());
     let subject = Subject { shard, ..Subject::slots(slots.clone(), owner) };
     let failing = slots_failing_with(context, slots);
-    let mut summary = format!("{count} {noun} uncovered ({:.1} %), {slots}: {why}.", share * 100.0);
+    let headline = match owner.filter(|owner| owner.owns_label && owner.announced_address.is_some()) {
+        Some(owner) => format!("{count} {noun} uncovered ({:.1} %), in the shard of {owner}.", share * 100.0),
+        None => format!("{count} {noun} uncovered ({:.1} %).", share * 100.0),
+    };
+    let mut details = format!("{} {slots}: {why}.", choose_form(count, "Slot", "Slots"));
     if is_all_refused(context, slots) {
-        summary += &format!(" {ALL_REFUSED}.");
+        details += &format!(" {ALL_REFUSED}.");
     }
     full_coverage::add_roles(
         context,
-        Finding::new(subject, summary),
+        Finding::new(subject, headline).with_details(details).with_magnitude(share),
         owner,
         !failing.difference(slots).is_empty(),
     )
@@ -170,12 +174,12 @@ fn start_finding(
 }
 
 fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
-    let why = describe_owner(context, reason, owner);
+    let (state, circumstances) = describe_owner(context, reason, owner);
     let replicas = group_candidates(context, owner);
     let candidates = failover_candidates(context.view, owner).filter(|replica| !replica.is_failed);
     // The owner runs, but the other nodes cannot reach it.
     let replying = Some(&owner.label).filter(|_| owner.is_up() && reason != "owner_loading");
-    let mut finding = start_finding(context, reason, slots, Some(owner), &why)
+    let mut finding = start_finding(context, reason, slots, Some(owner), state)
         .with_list("replicas_that_could_take_over", candidates)
         .with_list("owners_that_reply", replying)
         .with_optional_evidence("owners_with_a_script", owner.is_busy().then(|| EvidenceValue::list([owner])))
@@ -183,11 +187,15 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     let effect = match finding.impact.and_then(|impact| impact.commands) {
         _ if is_all_refused(context, slots) => ALL_REFUSED.to_owned(),
         Some(commands) => format!("{} of commands fail", format_percent(commands.ratio)),
-        None => "commands on their keys fail".to_owned(),
+        None => "Commands on their keys fail".to_owned(),
     };
     // The node comes first, since the steps are about it.
     let share = format_percent(slots.share());
-    finding.summary = format!("{share} of the slots are uncovered, and {effect}.");
+    finding = finding
+        .with_headline(format!("{owner} {state}: {share} of the slots are uncovered."))
+        .with_details(circumstances)
+        .with_details(format!("{}.", capitalize(&effect)));
+
     if context.view.is_flagged(owner) && !owner.is_up() && !owner.is_busy() {
         let has_replica = context.view.followers(owner.id).any(Member::is_up);
         finding.title = Some(if has_replica { "Shard without a primary" } else { "Dead shard" });
@@ -198,8 +206,8 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     if let Some(restarts) = restarts.as_ref().filter(|_| reason == "owner_loading") {
         return restarts.explain(context, finding);
     }
-    let summary = format!("{owner} {why}: {}{}", finding.summary, describe_last_work(context, owner));
-    let finding = remedy::add_remedy(context, reason, owner, &replicas, Finding { summary, ..finding });
+    let finding = finding.with_details(describe_last_work(context, owner));
+    let finding = remedy::add_remedy(context, reason, owner, &replicas, finding);
     match restarts {
         Some(restarts) => restarts.mention(finding),
         None => finding,
@@ -221,13 +229,13 @@ fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
     !covered.is_empty() && covered.difference(&slots_failing_with(context, uncovered)).is_empty()
 }
 
-/// Why an owner does not serve its slots, as the words that follow its name.
-fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String {
+/// Why an owner does not serve its slots: the words that follow its name, and a sentence with the circumstances.
+fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> (&'static str, String) {
     let state = match reason {
-        "owner_loading" => return "is still loading its dataset".to_owned(),
-        _ if owner.is_busy() => return "runs a script and refuses all other commands (BUSY)".to_owned(),
+        "owner_loading" => return ("is still loading its dataset", String::new()),
+        _ if owner.is_busy() => return ("runs a script", "It refuses all other commands (BUSY).".to_owned()),
         "owner_unresponsive" => {
-            return "accepts connections and does not reply, although no peer flags it".to_owned();
+            return ("accepts connections and does not reply", "No peer flags it.".to_owned());
         }
         "owner_gone" => "has no address in the node tables",
         _ if context.view.is_pasted => "is flagged as FAIL",
@@ -235,11 +243,17 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
         _ if !context.view.facts.has_gossip => "has not replied to two polls",
         _ => "is down",
     };
+
+    (state, describe_replicas(context, owner, state))
+}
+
+/// A sentence about why no replica serves the slots of an owner that is in this state.
+fn describe_replicas(context: &Context<'_>, owner: &Member, state: &str) -> String {
     if let Some(heir) = remedy::find_heir(context.view, owner) {
-        return format!("{state}, and {heir}, its former replica, has taken over only its other slots");
+        return format!("{heir}, its former replica, has taken over only its other slots.");
     }
     if let Some(winner) = find_winner(context.view, owner).filter(|it| owner.is_up() && !it.is_up()) {
-        return format!("{state}, and {winner}, which has replaced it, does not reply");
+        return format!("{winner}, which has replaced it, does not reply.");
     }
     let replicas = context.view.followers(owner.id).collect_vec();
     let outdated =
@@ -247,15 +261,15 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
     if let (Some(replica), Some(Some(why))) = (replicas.first(), outdated.first())
         && outdated.iter().all(Option::is_some)
     {
-        return format!("{state}, and its replica {replica} is not elected ({why})");
+        return format!("Its replica {replica} is not elected ({why}).");
     }
     let is_shard_down =
         !owner.is_up() && replicas.iter().all(|replica| !replica.is_up() && replica.flagged_by > 0);
     match replicas[..] {
-        [] if context.view.is_pasted => format!("{state}, and the text lists no replica of it"),
-        [] => format!("{state} and has no replica"),
-        [replica] if is_shard_down => format!("{state}, and its replica {replica} too"),
-        _ if is_shard_down => format!("{state}, and its {} replicas too", replicas.len()),
-        _ => format!("{state}, and no replica has taken over"),
+        [] if context.view.is_pasted => "The text lists no replica of it.".to_owned(),
+        [] => "It has no replica.".to_owned(),
+        [replica] if is_shard_down => format!("Its replica {replica} {state}, too."),
+        _ if is_shard_down => format!("Each of its {} replicas {state}, too.", replicas.len()),
+        _ => "No replica has taken over.".to_owned(),
     }
 }

@@ -75,17 +75,18 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let first_action =
         if is_empty { "copy its files to a safe place: it has no keys in memory" } else { "save its keys" };
     let noun = if slots.len() == 1 { "slot has" } else { "slots have" };
-    let summary = format!(
-        "Split brain: {} {noun} two primaries, {winner} (epoch {}) and {loser} (epoch {}): {slots}. When the network heals, {loser} \
-         loses {loss}. Before that, {first_action}.",
-        slots.len(),
-        winner.config_epoch,
-        loser.config_epoch
+    let headline = format!("Split brain: {} {noun} two primaries, {winner} and {loser}.", slots.len());
+    let details = format!(
+        "When the network heals, {loser} loses {loss}. Before that, {first_action}. The two claim {slots} with \
+         epoch {} and epoch {}.",
+        winner.config_epoch, loser.config_epoch
     );
     // Servers without shard ids: the promoted replica, which has the higher epoch, counts as a shard of its own.
     let subject =
         Subject { shard: Some(loser.shard.clone()), ..Subject::slots(slots.clone(), [winner, loser]) };
-    let finding = Finding::new(subject, summary)
+    let finding = Finding::new(subject, headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
         .with_impact(measure_impact(context, Effect::TwoPrimaries, slots))
         .with_evidence("slots", slots.clone())
         .with_evidence("seen_in_polls_at_least", Count(polls as u64))

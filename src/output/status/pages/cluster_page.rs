@@ -71,7 +71,7 @@ fn render_verdict(
     headline: &Headline<'_>,
     problems: usize,
 ) -> Markup {
-    let others = problems - usize::from(matches!(headline, Headline::Finding(_)));
+    let others = headline.count_others(problems);
     let verdict = status.verdict();
     html! {
         section.verdict.(verdict_class(verdict)) #verdict {
@@ -80,6 +80,9 @@ fn render_verdict(
                 p.bad { "Stale data: polling has stopped, the last poll was " (render_time_ago(result.view.polled_at, status.now)) ". See the log of the exporter." }
             }
             p.headline { (headline.render()) }
+            @if let Headline::Finding(finding) = headline {
+                @if !finding.details().is_empty() { p { bdi { (truncate(finding.details())) } } }
+            }
             @if let Some(impact) = impact::format_impact(result).filter(|_| !status.is_stale()) {
                 p.bad { (impact) "." }
             }

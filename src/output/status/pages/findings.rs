@@ -145,7 +145,11 @@ impl Section<'_> {
         html! {
             div.subject {
                 @if has_others || !self.headline.is_about(finding) {
-                    p { b { bdi { (truncate(&finding.summary)) } } @if has_others { " " span.quiet { (render_duration(since, self.now)) } } }
+                    p {
+                        b { bdi { (truncate(&finding.headline)) } }
+                        @if !self.headline.is_about(finding) { " " bdi { (truncate(finding.details())) } }
+                        @if has_others { " " span.quiet { (render_duration(since, self.now)) } }
+                    }
                 }
                 @if let Some(impact) = find_own_impact(self.result, finding) { p { (impact) "." } }
                 @if !self.headline.is_about(finding) { (render_changes(&finding.changes)) }

@@ -1,4 +1,4 @@
-//! The sentence that pages show first about a cluster: what fails, where, and why. It is the summary of a finding, so that
+//! The sentence that pages show first about a cluster: what fails, and where. It is the headline of a finding, so that
 //! `check`, notifications and dashboards have the same words.
 
 use maud::{Markup, html};
@@ -12,7 +12,7 @@ use rce_diagnosis::checks::CheckResult;
 
 /// What matters most about a cluster now.
 pub(super) enum Headline<'a> {
-    /// The first finding of the worst root cause.
+    /// The worst finding of the worst root cause.
     Finding(&'a Finding),
     /// Slots move, and nothing is urgent.
     Reshard(String),
@@ -54,14 +54,19 @@ impl<'a> Headline<'a> {
 
     fn as_str(&self) -> &str {
         match self {
-            Self::Finding(finding) => &finding.summary,
+            Self::Finding(finding) => &finding.headline,
             Self::Reshard(text) => text,
             Self::Healthy => "No problems found.",
             Self::Unknown => "Unknown: too few nodes replied to judge the cluster.",
         }
     }
 
-    /// Whether it is the summary of this finding.
+    /// How many of so many problems it does not describe.
+    pub(super) fn count_others(&self, problems: usize) -> usize {
+        problems - usize::from(matches!(self, Self::Finding(_)))
+    }
+
+    /// Whether it is the headline of this finding.
     pub(super) fn is_about(&self, finding: &Finding) -> bool {
         matches!(self, Self::Finding(own) if std::ptr::eq(*own, finding))
     }

@@ -125,11 +125,17 @@ fn render_headline(result: &PollResult) -> Markup {
         (count > 0).then(|| format!("{count} {}", severity.as_str()))
     });
     let counts: Vec<String> = counts.collect();
+
+    let problems = all.list_problems();
+    let headline = Headline::new(result, &problems);
+    let others = headline.count_others(problems.len());
+
     html! {
-        (Headline::new(result, &all.list_problems()).render())
+        (headline.render())
         @if let Some(cause) = causes.first() {
             div.quiet {
                 (cause.check_result.check.code) " · " (counts.join(", "))
+                @if others > 0 { " · " (format_count(others, "other finding")) }
                 @if let Some(impact) = format_impact(result) { " · " (impact) }
             }
         }

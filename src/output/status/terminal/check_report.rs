@@ -192,10 +192,14 @@ fn write_findings(
     writeln!(out, "\n{title}{duration}")?;
     let summaries = group.iter().map(|reported| {
         let (words, node) = split_off_node(reported.finding, &result.view);
-        (words, (&reported.finding.summary, node))
+        (words, (reported.finding, node))
     });
     for (_, equal) in group_by_key(summaries) {
-        writeln!(out, "  {}", options.paint(BOLD, equal[0].0))?;
+        let (first, _) = equal[0];
+        let details = replace_control_characters(first.details());
+        let line = format!("  {} {details}", options.paint(BOLD, &first.headline));
+        writeln!(out, "{}", line.trim_end())?;
+
         if equal.len() > 1 {
             let nodes =
                 join_first(equal[1..].iter().map(|(_, node)| result.view.add_host_names(node)), MAX_NODES);

@@ -143,7 +143,7 @@ fn pause_of_the_exporter_causes_no_finding() {
     // A failover in this time did not take all of it.
     let after = restarted(filled().promote("r1"), "m1");
     let summary = poll_at([(0, &filled()), (7200, &after)]).finding("failover_happened").summary.clone();
-    assert!(summary.ends_with("its slots had a live owner in every poll."), "{summary}");
+    assert!(summary.ends_with("Its slots had a live owner in every poll."), "{summary}");
 }
 
 #[test]

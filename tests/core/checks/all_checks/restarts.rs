@@ -60,8 +60,7 @@ fn assert_diagnosis(runs: &[CheckedPoll], code: &str, situation: &str, words: &s
     for checked in runs {
         assert!(checked.firing().contains(&code));
         let finding = checked.finding(code);
-        let (first_sentence, _) = finding.summary.split_once(". ").unwrap_or((&finding.summary, ""));
-        assert!(first_sentence.contains(words), "{}", finding.summary);
+        assert!(finding.summary.contains(words), "{}", finding.summary);
         assert_eq!(finding.situation, situation);
     }
 }
@@ -89,17 +88,13 @@ fn gaps_name_their_restarts_and_the_probable_cause() {
     let ends_slowly: Behaviour = |cluster, name, age, left| {
         if left <= 2 { cluster.hang(name) } else { grows(cluster, name, age, left) }
     };
-    let memory = ("restarts_for_lack_of_memory", ", probably killed for lack of memory: 3 gaps");
+    let memory = ("restarts_for_lack_of_memory", ", probably killed for lack of memory.");
     for (behave, down, (situation, cause)) in [
         (grows as Behaviour, 1, memory),
         (ends_slowly, 4, memory),
         (forks, 4, memory),
-        (
-            hangs,
-            1,
-            ("restarts_when_blocked", " after being blocked, probably killed by a liveness probe: 3 gaps"),
-        ),
-        (is_steady, 1, ("restarts_without_a_sign", ": 3 gaps")),
+        (hangs, 1, ("restarts_when_blocked", " after being blocked, probably killed by a liveness probe.")),
+        (is_steady, 1, ("restarts_without_a_sign", ".")),
     ] {
         let (runs, _) = poll_at_every_offset(140, |second| restart_repeatedly("m1", 3, down, behave, second));
         assert_diagnosis(&runs, "slots_flapping", situation, &format!("{M1} restarted 3 times{cause}"));
@@ -146,7 +141,7 @@ fn most_frequent_reason_of_the_gaps_decides_if_few_are_restarts() {
     timeline.poll(&after.clone().cluster_info("m1", "cluster_state", "fail"), 1);
     let checked = timeline.poll(&after, 1);
     let finding = checked.finding("slots_flapping");
-    let end = format!(": in 3 of them, {M1} was blocked. Lately, {M1} restarted.");
+    let end = format!(". In 3 of them, {M1} was blocked. Lately, {M1} restarted.");
     assert!(finding.summary.starts_with("5 gaps") && finding.summary.ends_with(&end), "{}", finding.summary);
     assert_eq!(finding.situation, "owner_is_blocked");
 }
@@ -165,7 +160,7 @@ fn fail_over(second: u64, returned: fn(Cluster) -> Cluster) -> Cluster {
 #[test]
 fn failover_names_the_restart_of_the_old_primary() {
     let (runs, _) = poll_at_every_offset(85, |second| fail_over(second, |cluster| cluster));
-    let words = format!("10.0.0.4:6379 took over, and {M1} restarted, probably killed for lack of memory");
+    let words = format!("{M1} restarted, probably killed for lack of memory");
     assert_diagnosis(&runs, "failover_happened", "restarts_for_lack_of_memory", &words);
     assert_eq!(evidence(runs[0].finding("failover_happened"), "memory_before_restart"), "380.0 MB");
     let moved = |cluster: Cluster| cluster.at("m1", &Address::new("10.0.0.99", 6379));

@@ -16,7 +16,7 @@ fn clients_near_maxclients_are_reported() {
     let finding = checked.finding("clients_near_limit");
     assert_eq!(
         finding.summary,
-        "8001 of 10000 connections of 10.0.0.1:6379 are in use (80 %), more than 80 %."
+        "8001 of 10000 connections of 10.0.0.1:6379 are in use (80 %). That is more than 80 %."
     );
     assert_eq!(
         *find_evidence(finding, "connections"),

@@ -21,7 +21,7 @@ fn failed_persistence_is_reported() {
     let finding = checked.finding("persistence_failing");
     assert_eq!(
         finding.summary,
-        "Persistence failing on 10.0.0.1:6379: the last RDB save failed, so it refuses writes (MISCONF)."
+        "Persistence failing on 10.0.0.1:6379: it refuses writes (MISCONF). The last RDB save failed."
     );
     assert_eq!(*find_evidence(finding, "failed"), EvidenceValue::List(vec![EvidenceValue::from("RDB save")]));
     let tolerant = poll_once(&failed.setting("m1", "stop-writes-on-bgsave-error", "no"));
@@ -41,7 +41,7 @@ fn failed_persistence_is_reported() {
         poll_once(&aof.info("m1", "aof_enabled", "1").info("m1", "aof_last_bgrewrite_status", "err"));
     let finding = checked.finding("persistence_failing");
     assert!(finding.summary.starts_with(
-        "Persistence failing on 10.0.0.1:6379: the last AOF write and the last AOF rewrite failed"
+        "Persistence failing on 10.0.0.1:6379: it refuses writes (MISCONF). The last AOF write and the last AOF rewrite failed"
     ));
     let saving = poll_once(&healthy().info("m1", "rdb_bgsave_in_progress", "1"));
     assert!(saving.is_clear("persistence_failing"), "a save is in progress");
@@ -131,7 +131,11 @@ fn child_that_still_writes_keys_is_not_ended() {
     let writing = saving_for("1300", "11").info("m1", "current_save_keys_total", "1000");
     let writing = writing.info("m1", "current_save_keys_processed", "400");
     let slow = poll_once(&writing);
-    assert!(slow.finding(CODE).summary.contains("is too slow, and has written 40 % of the keys in 22 min"));
+    assert!(
+        slow.finding(CODE)
+            .summary
+            .contains("is too slow, and has run for 22 min. It has written 40 % of the keys")
+    );
     slow.assert_steps(CODE, &["Find out what", "Let the child process finish"]);
     assert_eq!(
         poll_once(&writing.info("m1", "current_cow_size_age", "1200")).finding(CODE).situation,

@@ -60,7 +60,7 @@ fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {
         .iter()
         .map(|finding| evidence(finding, "place"))
         .collect();
-    assert_eq!(places, ["a", "b"]);
+    assert_eq!(places, ["b", "a"], "the zone with more slots is first");
     let good = zones(|name| match name {
         "m1" | "r3" => "a",
         "m2" | "r1" => "b",

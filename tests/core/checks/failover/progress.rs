@@ -56,7 +56,7 @@ fn failover_not_ready() {
     assert_eq!(
         finding.summary,
         format!(
-            "No failover candidate for {}: {}: its link is down for 30 s.",
+            "No failover candidate for {}, the primary of 5461 slots. {}: its link is down for 30 s.",
             label(&down, "m1"),
             label(&down, "r1")
         )

@@ -268,10 +268,10 @@ fn slot_that_returns_without_its_keys_names_no_other_owner() {
     dataset.apply(Change::Delete, 0);
     let [old, new] = ["m1", "m2"].map(|name| dataset.cluster.address(name));
     let summary = dataset.settle().finding("data_lost").summary.clone();
-    assert!(summary.contains(&format!("went from {old} to {new} without")), "{summary}");
+    assert!(summary.contains(&format!("left {old} without their keys. They went to {new}.")), "{summary}");
     dataset.apply(Change::Move, 0);
     let summary = dataset.settle().finding("data_lost").summary.clone();
-    assert!(summary.contains(&format!("left {old} without")), "{summary}");
+    assert!(summary.contains(&format!("left {old} without their keys. There were")), "{summary}");
 }
 
 #[test]

@@ -4,12 +4,12 @@ use super::workload::Work::{self, Calls, Counter, Cpu, Queued, Waits};
 use super::workload::{Workload, with};
 use super::{change, describe};
 
-/// Asserts the situation, and the words behind "is 97 % busy: ".
+/// Asserts the situation, and the words behind "is 97 % busy. ".
 #[track_caller]
 fn assert_cause(work: &[Work], situation: &str, words: &str) {
     let checked = change(&with(work, &[Cpu(0.97)]));
     let (found, summary) = describe(&checked, "node_saturated");
-    assert!(summary.starts_with(&format!("10.0.0.1:6379 is 97 % busy: {words}.")), "{summary}");
+    assert!(summary.starts_with(&format!("10.0.0.1:6379 is 97 % busy. {words}.")), "{summary}");
     assert_eq!(found, situation);
 }
 
@@ -49,13 +49,13 @@ fn expiry_and_eviction_are_named() {
     assert_cause(
         &expiry,
         "keys_expire",
-        "removing expired keys takes 60 % of its time (300000/s, before none)",
+        "Removing expired keys takes 60 % of its time (300000/s, before none)",
     );
     let eviction = [Calls("set", 200_000.0, 0.15), Counter("evicted_keys", 200_000.0)];
     assert_cause(
         &eviction,
         "keys_are_evicted",
-        "evicting keys takes about 68 % of its time (200000/s, before none)",
+        "Evicting keys takes about 68 % of its time (200000/s, before none)",
     );
 }
 
@@ -67,24 +67,24 @@ fn connections_requests_and_bytes_explain_the_rest() {
     assert_cause(
         &storm,
         "connection_storm",
-        "new connections take about 71 % of its time (12000/s, before none)",
+        "New connections take about 71 % of its time (12000/s, before none)",
     );
 
     let small = with(&io(90_000.0), &[Calls("get", 90_000.0, 0.07)]);
     let words =
-        "reading and answering requests takes most of its time, mainly for GET (90000/s, before 100/s)";
+        "Reading and answering requests takes most of its time, mainly for GET (90000/s, before 100/s)";
     assert_cause(&small, "shard_is_hot", words);
 
     let large = with(&io(900.0), &[Calls("get", 900.0, 0.1), Counter("total_net_output_bytes", 9e8)]);
     assert_cause(
         &large,
         "values_are_large",
-        "it sends large replies (900.0 MB/s, before none), probably with GET",
+        "It sends large replies (900.0 MB/s, before none), probably with GET",
     );
 
     let messages = [Calls("publish", 500.0, 0.1), Counter("total_writes_processed", 100_000.0)];
     let words =
-        "sending messages to subscribers takes most of its time, mainly for PUBLISH (500/s, before none)";
+        "Sending messages to subscribers takes most of its time, mainly for PUBLISH (500/s, before none)";
     assert_cause(&messages, "shard_is_hot", words);
 }
 
@@ -115,6 +115,6 @@ fn forks_and_defragmentation_are_named() {
 fn busy_thread_without_commands_is_not_blamed_on_clients() {
     let checked = Workload::unobserved().poll(&[Calls("get", 0.0, 0.0), Cpu(0.97)], 10);
     let (situation, summary) = describe(&checked, "node_saturated");
-    assert!(summary.contains("no command explains it"), "{summary}");
+    assert!(summary.contains("No command explains it"), "{summary}");
     assert_eq!(situation, "cause_is_unknown");
 }

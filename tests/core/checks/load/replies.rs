@@ -25,8 +25,8 @@ fn slow_replies_of_an_idle_thread_point_to_host_or_network() {
         describe(&checked, "node_slow"),
         (
             "thread_is_idle",
-            "10.0.0.1:6379 replies slowly, probably because of its host or the network: its thread is only 8 % busy. \
-             33 % of its replies take 210 ms instead of 1.0 ms."
+            "10.0.0.1:6379 replies slowly: 33 % of its replies take 210 ms instead of 1.0 ms. \
+             That is probably because of its host or the network: its thread is only 8 % busy."
         )
     );
     assert!(commands(&checked, "node_slow").concat().contains("repair promote"));
@@ -50,8 +50,7 @@ fn long_calls_are_the_cause_and_no_failover_is_advised() {
     let checked = delay_some(&mut Workload::new(), &work, Queued(180), 12);
     let (situation, summary) = describe(&checked, "node_slow");
     assert!(
-        summary
-            .starts_with("10.0.0.1:6379 replies slowly: HGETALL takes 36 % of its time (each call 180 ms;"),
+        summary.contains("take 180 ms instead of 1.0 ms. HGETALL takes 36 % of its time (each call 180 ms;"),
         "{summary}"
     );
     assert_eq!(situation, "calls_are_slow");
@@ -74,7 +73,7 @@ fn remote_node_is_compared_with_itself() {
     assert_eq!(firing(&workload.poll(&with(&USUAL, &[Delayed(90)]), 8)), [""; 0]);
     assert_eq!(firing(&workload.poll(&with(&USUAL, &[Delayed(160)]), 6)), [""; 0]);
     let checked = workload.poll(&with(&USUAL, &[Delayed(400)]), 4);
-    assert!(describe(&checked, "node_slow").1.ends_with("400 ms instead of 90 ms."));
+    assert!(checked.finding("node_slow").headline.ends_with("400 ms instead of 90 ms."));
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn overloaded_shard_pages_with_command_slot_and_reply_time() {
         describe(&checked, "shard_overloaded"),
         (
             "shard_is_hot",
-            "10.0.0.1:6379 is 97 % busy: EVALSHA takes 72 % of its time (950/s, before 20/s), nearly all in slot 3300. \
+            "10.0.0.1:6379 is 97 % busy. EVALSHA takes 72 % of its time (950/s, before 20/s), nearly all in slot 3300. \
              The other primaries are 8 % busy. Replies take 280 ms instead of 1.0 ms."
         )
     );
@@ -116,7 +116,7 @@ fn time_of_commands_counts_where_only_cpu_time_is_reported() {
         node.info = node.info.clone().map(|_| Arc::new(Info::parse(&text)));
     }));
     let checked = workload.poll(&[Calls("eval", 10.0, 0.98), Cpu(0.8)], 5);
-    assert!(describe(&checked, "node_saturated").1.starts_with("10.0.0.1:6379 is 98 % busy: EVAL"));
+    assert!(describe(&checked, "node_saturated").1.starts_with("10.0.0.1:6379 is 98 % busy. EVAL"));
 }
 
 #[test]

@@ -88,7 +88,13 @@ fn nodes_unexpected() {
     let odd = healthy().told("m1", "m1", |row| row.slots = [(0, 5459)].into_iter().collect());
     let checked = assert_fires_only(&odd, &["slots_uncovered", "nodes_unexpected", "slot_maps_disagree"]);
     let finding = checked.finding("nodes_unexpected");
-    assert_eq!(finding.summary, "Assigned slots differ between nodes: 16383 on 1 node, 16384 on 5 nodes.");
+    assert_eq!(
+        finding.summary,
+        format!(
+            "Assigned slots differ between nodes, on {}. The count is 16383 on 1 node, 16384 on 5 nodes.",
+            finding.subject
+        )
+    );
 }
 
 #[test]

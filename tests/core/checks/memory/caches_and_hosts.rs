@@ -102,7 +102,7 @@ fn finding_about_a_sum_names_its_largest_parts() {
     let checked = analyze(&fragmented.info("m1", "used_memory_dataset", "2900000000"));
     let finding = checked.finding("memory_exhaustion");
     assert!(
-        finding.summary.contains("6.0 GB are lost to fragmentation, 2.9 GB are keys."),
+        finding.summary.contains("6.0 GB are wasted by fragmentation, 2.9 GB are keys."),
         "{}",
         finding.summary
     );
@@ -196,7 +196,8 @@ fn machines_behind_one_nat_address_are_not_one_host() {
 
     // Without `cluster-announce-ip`, a node announces an address of its own machine.
     let one_host = analyze(&one_address);
-    assert!(one_host.finding("memory_exhaustion").summary.contains("6 nodes on 203.0.113.7 use 18.0 GB"));
+    assert!(one_host.finding("memory_exhaustion").headline.contains("host 203.0.113.7"));
+    assert!(one_host.finding("memory_exhaustion").summary.contains("6 nodes use 18.0 GB"));
     assert_eq!(one_host.findings("failure_domain_risk").len(), 1);
 }
 

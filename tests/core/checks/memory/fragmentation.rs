@@ -19,10 +19,12 @@ fn fragmented_memory_is_reported() {
     let checked = poll_once(&outside);
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["fragmentation_high", "fragmentation_elevated"]);
     let finding = checked.finding("fragmentation_high");
-    let end = "and no defragmentation frees them. The ratio is 2.50, more than 1.50: 300.0 MB lost in addition to 200.0 MB in use.";
-    assert!(
-        finding.summary.starts_with("Fragmentation on 10.0.0.1:6379: 290.0 MB are outside the allocator, ")
+    assert_eq!(
+        finding.headline,
+        "10.0.0.1:6379 wastes 300.0 MB through fragmentation, with 200.0 MB in use."
     );
+    let end = "and no defragmentation frees them.";
+    assert!(finding.details().contains("2.50 (more than 1.50): 290.0 MB are outside the allocator, "));
     assert!(finding.summary.ends_with(end), "{}", finding.summary);
     assert_eq!(*find_evidence(finding, "lost_limit"), EvidenceValue::Bytes(100_000_000));
     let inside = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000");
@@ -77,7 +79,7 @@ fn with_gaps() -> Cluster {
 
 #[track_caller]
 fn assert_cause(checked: &CheckedPoll, words: &str, first_step: &str) {
-    let sentence = checked.finding(CODE).summary.split(". ").next().unwrap();
+    let sentence = checked.finding(CODE).details().split(". ").next().unwrap();
     let steps = checked.shown_steps(CODE);
     assert!(sentence.contains(words) && steps[0].starts_with(first_step), "{sentence}\n{steps:#?}");
     assert!(checked.firing().contains(&CODE));
@@ -100,7 +102,7 @@ fn defragment(cluster: Cluster, hits: u64, closed: u64) -> CheckedPoll {
 }
 
 #[test]
-fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
+fn second_sentence_names_the_place_of_the_memory_and_why_it_stays() {
     let lost = |field| with_fragmentation("2.50", "300000000").info("m1", field, "490000000");
     let with_scripts = |count| lost("rss_overhead_bytes").info("m1", "number_of_cached_scripts", count);
     let fallen = with_gaps().info("m1", "used_memory_peak", "480000000");

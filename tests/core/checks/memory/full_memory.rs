@@ -75,7 +75,7 @@ fn bus_link_that_does_not_drain_is_the_cause() {
         links.slowest_peer = Some(cluster.id("m2"));
     });
     let summary = &checked.finding(FULL).summary;
-    assert!(summary.starts_with("The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain: "));
+    assert!(summary.contains("%. The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain."));
     checked.assert_steps(
         FULL,
         &["Limit the send buffer", "Let the application", "Remove what keeps `10.0.0.2:6379`"],

@@ -336,7 +336,11 @@ fn mass_eviction_keeps_its_cause_after_the_cause_has_gone() {
         let checked = cache.assert_findings(1, 20, &[(20.0, 0.3)]);
         let finding = checked.finding(CODE);
         let sentence = format!("70 % of the keys evicted by 10.0.0.1:6379, because {cause}");
-        assert!(finding.summary.starts_with(&sentence), "{}", finding.summary);
+        assert!(
+            finding.summary.starts_with(&sentence.replace(", because", ". That is because")),
+            "{}",
+            finding.summary
+        );
         assert_eq!((finding.situation, count_mass_evictions(&checked)), (situation, 1));
         assert!(checked.firing().contains(&CODE));
     }
@@ -352,7 +356,7 @@ fn gradual_mass_eviction_is_one_event_that_a_state_file_keeps() {
         checked
             .finding(CODE)
             .summary
-            .starts_with("60 % of the keys evicted by 10.0.0.1:6379, because buffers of clients")
+            .starts_with("60 % of the keys evicted by 10.0.0.1:6379. That is because buffers of clients")
     );
     assert_eq!(count_mass_evictions(&checked), 1);
     assert!(commands(&checked, CODE)[0].contains("CONFIG SET maxmemory-clients"));

@@ -109,7 +109,7 @@ fn migration_without_data_is_stalled() {
         assert!(polls.poll_for(SILENT - 10, |_| running(100)).is_clear("migration_stalled"));
         let stalled = polls.poll_for(15, |_| running(100));
         let finding = stalled.finding("migration_stalled");
-        let wanted = "Slot migration stalled: from 10.0.0.1:6379 to 10.0.0.2:6379: no data for";
+        let wanted = "Slot migration stalled: from 10.0.0.1:6379 to 10.0.0.2:6379. State: no data for";
         assert!(finding.summary.starts_with(wanted), "{}", finding.summary);
         assert_eq!(evidence(finding, "mechanism"), "atomic");
         assert!(polls.poll(&running(200)).is_clear("migration_stalled"), "data arrives again");

@@ -61,13 +61,13 @@ fn stall(states: &[Cluster]) -> CheckedPoll {
 
 #[track_caller]
 fn assert_cause(finding: &Finding, words: &str, situation: &str) {
-    let first = finding.summary.split(". ").next().unwrap();
+    let first = finding.details().split(". ").next().unwrap();
     assert!(first.contains(words), "{}", finding.summary);
     assert_eq!(finding.situation, situation, "{}", finding.summary);
 }
 
 #[test]
-fn first_sentence_names_why_migrate_has_failed() {
+fn second_sentence_names_why_migrate_has_failed() {
     let ran = |code| errors(calls(failed("ERR"), "m2", RESTORE, [1, 0, 1]), "m2", &[code]);
     let no_login = |cluster| errors(calls(cluster, "m2", "select", [0, 1, 0]), "m2", &["NOAUTH"]);
     let at_once =

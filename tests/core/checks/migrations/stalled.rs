@@ -94,7 +94,7 @@ fn slot_open_on_one_end_is_reported_as_stalled() {
     assert_eq!(evidence(finding, "reasons"), "only_source_open: 300");
     assert_eq!(
         finding.summary,
-        "Slot migration stalled: slot 300 from 10.0.0.1:6379 to 10.0.0.2:6379: left open on 10.0.0.1:6379 only."
+        "Slot migration stalled: slot 300 from 10.0.0.1:6379 to 10.0.0.2:6379. State: left open on 10.0.0.1:6379 only."
     );
     let target = poll_once(&healthy().importing("m2", 300, "m1").key_count("m2", 300, 7));
     let finding = target.finding("migration_stalled");

@@ -38,7 +38,8 @@ fn last_minute_of_an_alert_tells_the_end_what_is_open_and_the_record() {
             "{text}"
         );
         assert!(
-            text.contains("Still open: P2 Failed node")
+            text.contains(" Open at ")
+                && text.contains(" UTC: P2 Failed node")
                 && text.ends_with(&format!("{}.", record["id"].as_str().unwrap())),
             "{text}"
         );
@@ -51,7 +52,20 @@ fn loser_that_falls_silent_is_no_end_of_the_split_brain() {
     zones.wait(&zones.cut_zone(), 60);
     let text =
         list_texts(&zones.wait(&zones.lose_zone(zones.healthy.clone()), 400), "split_brain").pop().unwrap();
-    assert!(text.starts_with("No longer reported since ") && text.contains("It may go on"), "{text}");
+    assert!(text.starts_with("No longer reported since ") && text.contains("It may have gone on"), "{text}");
+}
+
+#[test]
+fn text_about_an_end_gives_no_all_clear_and_stays_the_same() {
+    let mut zones = Zones::new(3);
+    zones.wait(&failed(zones.healthy.clone(), "r1"), 70);
+
+    let mut texts = list_texts(&zones.wait(&zones.healthy.clone(), 300), "node_failed");
+    texts.retain(|text| text.starts_with("Ended at "));
+    texts.dedup();
+
+    assert_eq!(texts.len(), 1, "{texts:#?}");
+    assert!(!texts[0].to_lowercase().contains("open"), "{texts:#?}");
 }
 
 #[test]

@@ -36,12 +36,12 @@ fn find_note<'a>(checked: &'a CheckedPoll, code: &str) -> Option<&'a str> {
 #[track_caller]
 fn assert_cause(checked: &CheckedPoll, words: &str, situation: &str) {
     let finding = checked.finding(CODE);
-    assert!(finding.summary.split(". ").next().unwrap().contains(words), "{}", finding.summary);
+    assert!(finding.details().split(". ").next().unwrap().contains(words), "{}", finding.summary);
     assert_eq!(finding.situation, situation);
 }
 
 #[test]
-fn first_sentence_names_the_cause_of_most_messages() {
+fn second_sentence_names_the_cause_of_most_messages() {
     let causes: [(Rates, &str, &str); 10] = [
         (&[("module_sent", 50), ("ping_sent", 9)], "a module", "module_messages"),
         (
@@ -91,7 +91,11 @@ fn publish_is_a_note_below_the_limit_in_bytes_and_a_finding_above_it() {
     let note = find_note(&below, "publish_loads_bus").unwrap();
     assert!(note.starts_with("PUBLISH sends an estimated 3.6 MB/s") && note.contains("SPUBLISH"), "{note}");
     assert!(below.is_clear(CODE));
-    assert_cause(&poll_sending(&healthy(), &[("publish_sent", 5000)]), "PUBLISH sends", "publish");
+    assert_cause(
+        &poll_sending(&healthy(), &[("publish_sent", 5000)]),
+        "each message goes to every node",
+        "publish",
+    );
     let sharded = poll_sending(&healthy(), &[("publishshard_sent", 50_000)]);
     assert!(sharded.is_clear(CODE) && sharded.0.notes.is_empty());
 }
@@ -114,7 +118,7 @@ fn valkey_has_short_headers_and_counts_the_bytes() {
 fn large_messages_count_unless_writes_explain_the_input() {
     let input = |bytes| healthy().info("m1", "total_net_input_bytes", bytes);
     let after = add_messages(input("20000000"), "m1", &[("publish_sent", 50)]);
-    assert_cause(&poll_twice(&input("0"), &after), "PUBLISH sends", "publish");
+    assert_cause(&poll_twice(&input("0"), &after), "each message goes to every node", "publish");
     assert!(poll_twice(&input("0"), &after.offset("m1", 20_000_000)).is_clear(CODE));
 }
 

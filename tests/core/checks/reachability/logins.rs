@@ -73,7 +73,7 @@ fn unreachable_cluster_names_the_connection_limit_as_its_cause() {
     let full = on_all(healthy(), |cluster, name| cluster.silent(name, full.clone()));
     let checked = analyze_second(&healthy(), &full.later(POLL));
     let summary = &checked.finding("cluster_unreachable").summary;
-    assert!(summary.ends_with("(connection rejected: ERR max number of clients reached)."), "{summary}");
+    assert!(summary.ends_with("Error: connection rejected: ERR max number of clients reached."), "{summary}");
     assert_eq!(checked.findings("clients_near_limit").len(), 6);
 }
 

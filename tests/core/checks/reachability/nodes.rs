@@ -83,7 +83,7 @@ fn node_suspected() {
     let checked = analyze(&large);
     let finding = &checked.findings("node_suspected")[0];
     let begins = format!(
-        "39 of 39 peers flag {} as PFAIL or FAIL, but it replies to this exporter: ",
+        "39 of 39 peers flag {} as PFAIL or FAIL, but it replies to this exporter. It is flagged by ",
         label(&large, "m1")
     );
     assert!(finding.summary.starts_with(&begins), "{}", finding.summary);
@@ -128,7 +128,7 @@ fn partitioned() {
     assert_eq!(
         finding.summary,
         format!(
-            "Network partition: 2 groups of nodes flag each other as PFAIL or FAIL: {{{}}} with quorum | {{{}}}.",
+            "Network partition: 2 groups of nodes flag each other as PFAIL or FAIL. The groups are {{{}}} with quorum | {{{}}}.",
             side(&["m2", "m3", "r2", "r3"]),
             side(&["m1", "r1"])
         )

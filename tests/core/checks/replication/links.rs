@@ -26,7 +26,7 @@ fn replica_without_its_link_is_reported() {
     );
     let stuck = poll_twice(&syncing("2000"), &syncing("2000"));
     assert!(
-        stuck.finding("replica_link_down").summary.ends_with("a full sync is in progress, 2.0 kB received.")
+        stuck.finding("replica_link_down").summary.ends_with("A full sync is in progress, 2.0 kB received.")
     );
     let waiting = |seconds: &str| syncing("0").info("m1", "rdb_current_bgsave_time_sec", seconds);
     assert!(poll_twice(&waiting("60"), &waiting("65")).is_clear("replica_link_down"));

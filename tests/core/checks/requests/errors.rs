@@ -121,7 +121,7 @@ fn causes_have_their_own_steps() {
 #[test]
 fn code_of_a_script_appears_nowhere() {
     let checked = change(&USUAL, &usual_and(&[Failed("eval", "alice@example.com", 20.0)]));
-    assert!(describe(&checked).1.contains("with an error code of a script or module"));
+    assert!(describe(&checked).1.contains("have an error code of a script or module"));
     assert!(!format!("{:?}", checked.0.check_results).contains("alice"));
 }
 

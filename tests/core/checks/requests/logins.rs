@@ -13,7 +13,7 @@ fn application_whose_user_is_deleted_pages() {
         traffic.set("m1", "connected_clients", "2");
         let checked = traffic.poll(&[Failed("hello", "WRONGPASS", logins)], 30);
         assert_eq!(priority(&checked), "P1", "{logins}");
-        assert!(describe(&checked).1.starts_with("Applications are locked out: 10.0.0.1:6379 has refused"));
+        assert!(describe(&checked).1.starts_with("Applications are locked out on 10.0.0.1:6379 ("));
         assert_eq!(checked.is_due("commands_refused"), Some(true));
     }
 }

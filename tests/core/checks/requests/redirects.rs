@@ -27,7 +27,7 @@ fn redirects_fail_as_far_as_they_exceed_the_requests_of_all_other_nodes_for_a_mi
     assert_eq!((worst_priority(&polls[..11]), count_failed(&polls[10])), ("", 0.0));
     let (situation, summary) = describe(&polls[19]);
     assert_eq!((priority(&polls[19]), situation), ("P2", "redirects_are_not_followed"));
-    assert!(summary.contains("at least 300 requests/s have failed with MOVED"), "{summary}");
+    assert!(summary.contains("At least 300 requests/s to 10.0.0.1:6379 have failed with MOVED"), "{summary}");
     assert_eq!(count_failed(&polls[19]) - count_failed(&polls[18]), 1500.0);
     assert_eq!(find_impact(&polls[19]).commands.map(|it| it.ratio), Some(0.5));
 }

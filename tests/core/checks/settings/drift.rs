@@ -21,7 +21,7 @@ fn differing_safety_settings_are_reported_and_others_are_not() {
     let finding = drift.finding("config_drift");
     assert_eq!(
         finding.summary,
-        "2 settings differ between nodes: appendonly (no on 5 nodes, yes on 10.0.0.6:6379); \
+        "2 settings differ between nodes: appendonly and 1 more. Found: appendonly (no on 5 nodes, yes on 10.0.0.6:6379); \
          maxmemory-policy (allkeys-lru on 10.0.0.2:6379, noeviction on 5 nodes)."
     );
     assert_eq!(finding.subject.nodes, [Arc::from("10.0.0.2:6379"), Arc::from("10.0.0.6:6379")]);
@@ -60,7 +60,7 @@ fn mixed_versions_are_listed() {
     assert_eq!(mixed.firing_of(&SETUP_CHECKS), ["versions_mixed"]);
     assert_eq!(
         mixed.finding("versions_mixed").summary,
-        "2 server versions in one cluster: redis 7.0.15 on 10.0.0.1:6379, redis 7.2.6 on 5 nodes."
+        "2 server versions in one cluster. Found: redis 7.0.15 on 10.0.0.1:6379, redis 7.2.6 on 5 nodes."
     );
     let plan = "redis-cluster-exporter plan restart --below-version 7.2.6 10.0.0.1:6379";
     assert_eq!(commands(&mixed, "versions_mixed"), [plan]);
@@ -79,7 +79,7 @@ fn replica_with_fewer_databases_than_its_primary_is_reported() {
     let checked = poll_once(&lacking);
     assert_eq!(
         checked.finding("config_drift").summary,
-        "Replica 10.0.0.4:6379 has cluster-databases 1 and its primary 10.0.0.1:6379 has 4, so the replica applies the writes \
+        "Replica 10.0.0.4:6379 has cluster-databases 1 and its primary 10.0.0.1:6379 has 4. So the replica applies the writes \
          for the databases that it lacks to a wrong database. The primary has 50 keys in these databases."
     );
     checked.assert_steps(

@@ -54,7 +54,7 @@ fn new_shard_gets_the_functions_of_another_primary() {
     assert_eq!(checked.firing_of(&[CODE]), [CODE]);
     assert_eq!(
         checked.finding(CODE).summary,
-        "Functions differ between primaries: 2 libraries with 3 functions on 3 nodes, no library on 10.0.0.7:6379."
+        "Functions differ between primaries, on 10.0.0.7:6379. Found: 2 libraries with 3 functions on 3 nodes, no library on 10.0.0.7:6379."
     );
     let [copy] = &commands(&checked, CODE)[..] else { panic!("one command") };
     assert!(copy.contains(" repair copy-functions 10.0.0.1:6379 10.0.0.7:6379"), "{copy}");
@@ -81,7 +81,7 @@ fn missing_and_older_modules_are_reported() {
     let checked = analyze(&with_modules(cluster.clone(), &["r1"], &[("bf", 10)]));
     assert_eq!(
         summary(&checked),
-        "1 module differs between nodes: search (not loaded on 10.0.0.4:6379, version 10 on 5 nodes)."
+        "1 module differs between nodes, on 10.0.0.4:6379. Found: search (not loaded on 10.0.0.4:6379, version 10 on 5 nodes)."
     );
     let checked = analyze(&with_modules(cluster, &["r2"], &[("bf", 9), ("search", 10)]));
     assert_eq!(checked.finding(CODE).subject.to_string(), "10.0.0.5:6379");
@@ -106,7 +106,10 @@ fn upgrade_may_add_and_renew_modules_but_not_drop_them() {
 fn settings_follow_the_primaries() {
     let checked =
         analyze(&change(healthy(), &PRIMARIES, |cluster, name| cluster.setting(name, "timeout", "60")));
-    assert_eq!(summary(&checked), "1 setting differs between nodes: timeout (0 on 3 nodes, 60 on 3 nodes).");
+    assert_eq!(
+        summary(&checked),
+        "1 setting differs between nodes, on 10.0.0.4:6379 and 2 more. Found: timeout (0 on 3 nodes, 60 on 3 nodes)."
+    );
     assert_eq!(checked.finding(CODE).subject.nodes.len(), 3);
     assert!(
         commands(&checked, CODE).contains(&"redis-cli -h 10.0.0.4 -p 6379 CONFIG SET timeout 60".to_owned())
@@ -144,7 +147,10 @@ fn missing_user_is_reported_after_the_hold() {
     let cluster = change(healthy(), &ALL[..5], |cluster, name| cluster.user(name, "app"));
     let mut timeline = Timeline::new();
     let checked = timeline.poll(&cluster, 180);
-    assert_eq!(summary(&checked), "1 user differs between nodes: app (missing on 10.0.0.6:6379).");
+    assert_eq!(
+        summary(&checked),
+        "1 user differs between nodes, on 10.0.0.6:6379. Found: app (missing on 10.0.0.6:6379)."
+    );
     assert_eq!((checked.is_due(CODE), timeline.poll(&cluster, 1).is_due(CODE)), (None, Some(true)));
     assert_eq!(commands(&checked, CODE)[1], "redis-cli -h 10.0.0.6 -p 6379 ACL SETUSER app RULES");
 }
@@ -218,7 +224,7 @@ fn only_the_handover_that_exposes_a_difference_has_it_as_a_risk() {
     assert_eq!(of_first.len(), 3, "{of_first:?}");
     assert_eq!(
         of_first[2],
-        "Requests may fail after the handover to 10.0.0.4:6379. 1 user differs between nodes: app (missing on 10.0.0.4:6379)."
+        "Requests may fail after the handover to 10.0.0.4:6379. 1 user differs between nodes, on 10.0.0.4:6379. Found: app (missing on 10.0.0.4:6379)."
     );
     assert!(["m2", "m3", "r1"].into_iter().all(|name| risks(name).is_empty()));
 }

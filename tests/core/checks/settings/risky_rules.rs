@@ -62,9 +62,15 @@ fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
 fn ignored_setting_leaves_the_other_rules_on() {
     let cluster = with_settings(&[("cluster-node-timeout", "1000"), ("min-replicas-to-write", "1")]);
     let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary.clone();
-    assert!(summary("[]").starts_with("2 risky settings: "));
-    assert!(summary("[cluster-node-timeout]").starts_with("1 risky setting: min-replicas-to-write on"));
-    assert!(summary("[Min-Replicas-To-Write]").starts_with("1 risky setting: cluster-node-timeout on"));
+    assert!(summary("[]").starts_with("2 risky settings on "));
+    assert!(
+        summary("[cluster-node-timeout]")
+            .starts_with("1 risky setting on 10.0.0.1:6379 and 2 more: min-replicas-to-write.")
+    );
+    assert!(
+        summary("[Min-Replicas-To-Write]")
+            .starts_with("1 risky setting on 10.0.0.1:6379 and 5 more: cluster-node-timeout.")
+    );
     // One text with commas is the form of environment variables.
     assert!(
         poll(&cluster, "'cluster-node-timeout, min-replicas-to-write'", 2).is_clear_so_far("config_risky")

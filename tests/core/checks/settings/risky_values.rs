@@ -44,9 +44,9 @@ fn backlog_smaller_than_recent_writes_is_reported() {
     assert_eq!(last.firing_of(&SETUP_CHECKS), ["config_risky"]);
     let finding = last.finding("config_risky");
     assert!(
-        finding
-            .summary
-            .contains("repl-backlog-size on 10.0.0.1:6379 (1.0 MB hold less than 60 s of writes, 6.0 MB)")
+        finding.summary.contains(
+            "10.0.0.1:6379: repl-backlog-size. Risk: 1.0 MB hold less than 60 s of writes, 6.0 MB."
+        )
     );
 }
 

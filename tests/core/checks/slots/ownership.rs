@@ -18,7 +18,7 @@ fn slots_uncovered() {
     assert_eq!(evidence(finding, "reason"), "unassigned");
     assert_eq!(
         finding.summary,
-        "100 slots uncovered (0.6 %), 100-199: assigned to no node. 100 % of commands fail because of \
+        "100 slots uncovered (0.6 %). Slots 100-199: assigned to no node. 100 % of commands fail because of \
          cluster-require-full-coverage."
     );
     // A slot that moves while the nodes are queried may be claimed by no node for one poll.
@@ -126,7 +126,7 @@ fn each_shard_with_uncovered_slots_has_a_finding() {
     let nodes: Vec<_> =
         checked.findings("slots_uncovered").iter().map(|finding| finding.subject.nodes.clone()).collect();
     let label = |name: &str| vec![Arc::from(label(&cluster, name))];
-    assert_eq!(nodes, [label("m1"), vec![], label("m2")]);
+    assert_eq!(nodes, [label("m1"), label("m2"), vec![]]);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn epoch_collision() {
     assert_eq!(
         finding.summary,
         format!(
-            "2 primaries share configuration epoch 3: {}, {}.",
+            "2 primaries share configuration epoch 3. They are {}, {}.",
             label(&cluster, "m1"),
             label(&cluster, "m3")
         )

@@ -55,8 +55,8 @@ fn assert_same_everywhere(checked: &CheckedPoll, sentence: &str, command: &str) 
 
 #[test]
 fn killed_shard_is_named_with_the_reason_why_all_commands_fail() {
-    let down =
-        "10.0.0.1:6379 is down, and its replica 10.0.0.4:6379 too: 33 % of the slots are uncovered, and";
+    let down = "10.0.0.1:6379 is down: 33 % of the slots are uncovered.";
+    let verdict = |checked: &CheckedPoll| page(checked).id("verdict").unwrap().text.clone();
     for save in ["", "3600 1"] {
         let checked = poll_until(60, |seconds| match seconds {
             0 => idle(0).setting("m1", "save", save).setting("m1", "appendonly", "no").info(
@@ -66,12 +66,14 @@ fn killed_shard_is_named_with_the_reason_why_all_commands_fail() {
             ),
             _ => lose_first_shard(idle(seconds)),
         });
-        let sentence = format!("{down} 100 % of commands fail because of cluster-require-full-coverage.");
-        assert_same_everywhere(&checked, &sentence, "repair set cluster-require-full-coverage no");
+        let details = "Its replica 10.0.0.4:6379 is down, too. 100 % of commands fail because of cluster-require-full-coverage.";
+        assert!(verdict(&checked).contains(details));
+        assert_same_everywhere(&checked, down, "repair set cluster-require-full-coverage no");
         assert!(!page(&checked).id("shards").unwrap().text.contains("No slots"));
     }
     let partial = judge_of_busy_cluster().poll(&without_full_coverage(lose_first_shard(under_load(15))));
-    assert_eq!(headline(&partial), format!("{down} 10 % of commands fail."));
+    assert_eq!(headline(&partial), down);
+    assert!(verdict(&partial).contains("too. 10 % of commands fail."));
 }
 
 /// The cluster processes 1000 commands a second, and a full node refuses 250 more.

@@ -45,7 +45,8 @@ fn ordinary_failover_has_one_step_and_its_headline_tells_of_the_takeover() {
             let checked = watch(&[before.clone(), fail_over(down, 5001)]);
             checked.assert_steps("node_failed", &[step]);
             let summary = &checked.finding("node_failed").summary;
-            let takeover = "Failed primary 10.0.0.1:6379: its replica 10.0.0.4:6379 has taken over, and clients are served.";
+            let takeover =
+                "Failed primary 10.0.0.1:6379: its replica 10.0.0.4:6379 has taken over. Clients are served.";
             assert!(summary.starts_with(takeover), "{summary}");
             let last_resort = list_last_resort(&checked, "node_failed");
             assert!(last_resort[0].starts_with("repair forget 10.0.0.1:6379 --seed"), "{last_resort:#?}");

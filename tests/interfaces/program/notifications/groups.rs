@@ -66,7 +66,7 @@ fn end_of_an_alert_that_was_never_sent_is_no_title_of_its_group() {
         let sent = in_shard("NodeFailed", "P2", shard);
         alertmanager.send(std::slice::from_ref(&sent));
         let message = &alertmanager.send(&[in_shard(unsent, "P2", "s1"), sent].map(resolve))["slack"];
-        assert_eq!(message.title, format!("Resolved: P2 {CLUSTER}: {title} (2 alerts)"));
+        assert_eq!(message.title, format!("Resolved: P2 {CLUSTER}: {title} (and 1 more)"));
         assert!(message.text.contains(&format!("NodeFailed in {shard}.")), "{message:#?}");
     }
 }
@@ -98,13 +98,36 @@ fn message_about_full_memory_begins_with_the_refused_commands() {
     });
     alerts[1]["labels"]["related_check"] = json!("memory_exhaustion");
     let message = &alertmanager.send(&alerts)["slack"];
-    assert_eq!(message.title, format!("P1 {CLUSTER}: CommandsRefused in s1. (2 alerts)"));
+    assert_eq!(message.title, format!("P1 {CLUSTER}: CommandsRefused in s1. (and 1 more)"));
     assert!(
         message.text.starts_with(&format!(
             "First: Free memory.\nAlso firing in {CLUSTER}: MemoryExhaustion in s1.\n"
         )),
         "{message:#?}"
     );
+}
+
+#[test]
+fn title_is_that_of_the_worst_alert_and_no_headline_is_repeated() {
+    let mut alerts = Vec::new();
+    for (shard, headline) in ["Mild.", "Mild.", "Bad.", "Bad.", "Medium."].into_iter().enumerate() {
+        let text = format!("{headline} In shard {shard}. First: Look.");
+        let mut alert = to_alert("node_slow", "P2", &text, "exporter.example");
+        alert["labels"]["redis_shard"] = json!(shard.to_string());
+        alert.as_object_mut().unwrap().remove("startsAt");
+        alerts.push(alert);
+    }
+    alerts[2]["annotations"]["worst"] = json!("true");
+
+    for alertmanager in start_alertmanagers() {
+        for message in alertmanager.send(&alerts).into_values() {
+            assert_eq!(message.title, format!("P2 {CLUSTER}: Bad. (and 4 more)"));
+
+            let plain = message.text.split("text/html").next().unwrap().replace(&message.title, "");
+            let counts = ["Bad.", "Mild.", "Medium.", "In shard 2."].map(|it| plain.matches(it).count());
+            assert_eq!(counts, [0, 1, 1, 1], "{message:#?}");
+        }
+    }
 }
 
 #[test]

@@ -194,7 +194,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         }
         sleep(Duration::from_secs(45));
         stage.follow_until("Give");
-        stage.wait_for("the finding disappears", || !stage.has_summary("Fragmentation"));
+        stage.wait_for("the finding disappears", || !stage.has_summary("through fragmentation"));
         stage.change(&stage.primary, "CONFIG SET activedefrag no");
         stage.finish()
     }),

@@ -30,16 +30,18 @@ pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -
 }
 
 fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u64) -> Finding {
-    let summary = format!(
-        "{} on {member}: it has kept {} when its shard lost {}. Clients find {} there, so it may have the last copy of some.",
-        format_count(keys, "orphaned key"),
+    let headline = format!("{} on {member}.", format_count(keys, "orphaned key"));
+    let details = format!(
+        "It has kept {} when its shard lost {}. Clients find {} there, so it may have the last copy of some.",
         choose_form(keys, "this key", "them"),
         choose_form(slots.len(), "the slot", "the slots"),
         format_count(keys_at_owners, "key")
     );
     let situation =
         if member.is_primary() { "another_node_owns_the_slots" } else { "replica_keeps_lost_keys" };
-    Finding::new(Subject::node(member), summary)
+    Finding::new(Subject::node(member), headline)
+        .with_details(details)
+        .with_magnitude(keys as f64)
         .with_evidence("keys", Count(keys))
         .with_evidence("found_in", slots.clone())
         .with_evidence("slots_have_owner", true)

@@ -46,20 +46,23 @@ impl LongSave {
         (seconds >= limit).then(|| Self { is_rdb, seconds, previous, progress: read_progress(node, seconds) })
     }
 
-    /// The sentences about it.
-    pub(super) fn describe(&self, node: Node<'_>) -> String {
+    pub(super) fn write_headline(&self, node: Node<'_>) -> String {
         let what = if self.is_rdb { "background save" } else { "AOF rewrite" };
-        let state = match self.progress {
-            Some(share) => format!("is too slow, and has written {} of the keys in", format_percent(share)),
-            None => "hangs, and has run for".to_owned(),
-        };
-        let previous =
-            self.previous.map(|seconds| format!("The previous one took {}. ", format_seconds(seconds)));
-        format!(
-            "Persistence failing on {node}: its {what} {state} {}. {}No other save, rewrite or full sync can start.",
-            format_seconds(self.seconds),
-            previous.unwrap_or_default()
-        )
+        let state = if self.progress.is_some() { "is too slow" } else { "hangs" };
+        let time = format_seconds(self.seconds);
+        format!("Persistence failing on {node}: its {what} {state}, and has run for {time}.")
+    }
+
+    pub(super) fn write_details(&self) -> String {
+        let mut details = String::new();
+        if let Some(share) = self.progress {
+            details += &format!("It has written {} of the keys. ", format_percent(share));
+        }
+        if let Some(seconds) = self.previous {
+            details += &format!("The previous one took {}. ", format_seconds(seconds));
+        }
+
+        details + "No other save, rewrite or full sync can start."
     }
 
     /// Whether it sends a full sync or slots. `None` if a replica that may get a full sync does not reply.

@@ -7,10 +7,10 @@ use crate::checks::prelude::*;
 const ROLES: [&str; 7] =
     [role::OFF, role::UNREAD, role::RUNNING, role::UNMOVED, role::OUTSIDE, role::UNCOUNTED, role::UNLOCATED];
 
-/// Why a node has lost memory.
+/// Why a node has wasted memory.
 pub(super) struct Cause<'a> {
     situation: &'static str,
-    /// A clause for the first sentence of the finding.
+    /// A clause for the details of the finding.
     pub(super) text: String,
     /// The place of the memory and what frees it, in a few words.
     remedy: &'static str,

@@ -50,10 +50,12 @@ fn build_finding(
         Some(_) => ("left_on_replica", Some(member), member),
     };
     let node = if primary.is_some() { "replica" } else { "node" };
-    let summary = format!(
-        "Slots {slots} are open on {node} {label} only, and nothing moves them: redis-cli refuses to move any slot."
-    );
-    Finding::new(Subject { slots: Some(slots.clone()), ..Subject::node(member) }, summary)
+    let count = format_count_with(slots.len(), "slot is", "slots are");
+    let headline = format!("{count} open on {node} {label} only.");
+    let details = format!("Nothing moves slots {slots}: redis-cli refuses to move any slot.");
+    Finding::new(Subject { slots: Some(slots.clone()), ..Subject::node(member) }, headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
         .with_evidence("slots", slots.clone())
         .with_evidence("source", &context.label(source))
         .with_evidence("target", &context.label(target))

@@ -157,12 +157,15 @@ pub(super) fn describe_orphans(
     slots: &SlotSet,
     finding: Finding,
 ) -> Finding {
-    let summary = format!(
-        "Orphaned keys: {node} has started with keys in slots of another primary, and marks {} as importing. No key has \
-         migrated to it since, so these keys can be outdated.",
+    let headline = format!("Orphaned keys: {node} has started with keys in slots of another primary.");
+    let details = format!(
+        "It marks {} as importing. No key has migrated to it since, so these keys can be outdated.",
         format_count(slots.len(), "slot")
     );
-    Finding { summary, title: Some("Orphaned keys"), ..finding }
+
+    Finding { title: Some("Orphaned keys"), ..finding }
+        .with_headline(headline)
+        .with_details(details)
         .with_nodes(role::OWNER, view.owners().filter(|owner| !owner.slots.is_disjoint(slots)))
         .with_nodes(role::TARGET, [node])
         .with_nodes(role::NOT_RESTORED, [node])

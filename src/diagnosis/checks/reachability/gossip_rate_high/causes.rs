@@ -8,7 +8,7 @@ use crate::checks::prelude::*;
 use rce_trackers::bus_counters::BusCounter;
 use rce_trackers::counter_rates::Counter;
 
-/// The reason in the first sentence of a finding, and the situation with its steps.
+/// The reason in the second sentence of a finding, and the situation with its steps.
 pub(super) struct Cause {
     pub(super) words: String,
     pub(super) situation: &'static str,

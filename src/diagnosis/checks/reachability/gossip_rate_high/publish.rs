@@ -26,7 +26,7 @@ const NOTE_SHARE: f64 = 0.01;
 /// What one or several nodes send for `PUBLISH`, per second.
 #[derive(Clone, Copy)]
 pub(super) struct PublishLoad {
-    messages: f64,
+    pub(super) messages: f64,
     pub(super) bytes: f64,
     /// Whether the server counts the bytes.
     is_measured: bool,
@@ -52,11 +52,16 @@ impl PublishLoad {
     /// A sentence without its full stop.
     pub(super) fn describe(&self, senders: &str) -> String {
         format!(
-            "PUBLISH sends {}{} in {} messages/s over the cluster bus from {senders}, because each message goes to every node",
-            if self.is_measured { "" } else { "an estimated " },
-            format_byte_rate(self.bytes),
+            "PUBLISH sends {} in {} messages/s over the cluster bus from {senders}, because each message goes to every node",
+            self.describe_bytes(),
             format_number(self.messages)
         )
+    }
+
+    /// Writes `an estimated 2.0 MB/s`.
+    pub(super) fn describe_bytes(&self) -> String {
+        let certainty = if self.is_measured { "" } else { "an estimated " };
+        format!("{certainty}{}", format_byte_rate(self.bytes))
     }
 }
 

@@ -131,16 +131,17 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
     }
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
-    let summary = format!(
-        "Commands refused: {who} {refused} (cluster_state:fail). Likely cause: {description}{duration}.{way_out}"
-    );
+    let headline = format!("Commands refused: {who} {refused} (cluster_state:fail).");
+    let details = format!("Likely cause: {description}{duration}.{way_out}");
     // Checks that name the cause of these two may concern other shards.
     let subject = match reason {
         Reason::CutOff | Reason::SlotsMissing => Subject::cluster(),
         _ => Subject::nodes(refusing),
     };
     let missing = SlotSet::union_of(refusing.iter().map(|primary| find_missing_slots(primary)));
-    let finding = Finding::new(subject, summary)
+    let finding = Finding::new(subject, headline)
+        .with_details(details)
+        .with_magnitude(f64::INFINITY)
         .in_situation(reason.situation())
         .with_nodes(role::NODE, refusing.iter().copied())
         .with_nodes("REPLACED", promotable.iter().filter_map(|replica| context.view.primary_of(replica)))

@@ -13,12 +13,12 @@ fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
     let remaining = millis.map(|millis| millis as f64 / 1e3);
     let end =
         remaining.map_or_else(String::new, |seconds| format!(" for another {}", format_seconds(seconds)));
-    let summary = format!(
+    let headline = format!(
         "Writes paused on {owner} by CLIENT PAUSE: those to its {} hang{end}.",
         format_count(owner.slots.len(), "slot")
     );
     let clients = context.history.write_pauses.paused.get(&owner.id);
-    Finding { title: Some("Paused writes"), ..Finding::new(Subject::node(owner), summary) }
+    Finding { title: Some("Paused writes"), ..Finding::new(Subject::node(owner), headline) }
         .in_situation(situation::WRITES_ARE_PAUSED)
         .with_optional_evidence("time_to_wait", remaining.map(Seconds))
         .with_optional_evidence("paused_clients", clients.copied().map(Count))

@@ -11,20 +11,30 @@ use rce_cluster::shard::{Votes, find_winner};
 /// The most nodes that a summary names.
 const MAX_NAMED: usize = 3;
 
-/// Returns the group without its roles, and its summary. The first of the `findings` carries it.
+/// The text of the finding that carries a group.
+pub(super) struct GroupText {
+    pub(super) headline: String,
+    pub(super) details: String,
+}
+
+/// Returns the group without its roles, and its text. The first of the `findings` carries it.
 pub(super) fn describe_group<'a>(
     context: &Context<'a>,
     away: &AwayNodes<'a>,
     findings: &[(&Check, &Finding)],
     impact: Option<&[Impact]>,
-) -> (NodeGroup, String) {
+) -> (NodeGroup, GroupText) {
     let (view, (carrier, own)) = (context.view, findings[0]);
     let (places, count) =
         (name_places(context, away), format!("{} of {} nodes", away.ids.len(), view.members.len()));
     let (is_cut_off, is_flagged) =
         (away.list().any(Member::is_up), away.list().any(|node| node.flagged_by > 0));
-    let nodes =
-        if away.ids.len() <= MAX_NAMED { format!(" ({})", away.list().join(", ")) } else { String::new() };
+
+    let mut sentences = Vec::new();
+    if places.is_none() && away.ids.len() <= MAX_NAMED {
+        sentences.push(format!("The nodes are {}", away.list().join(", ")));
+    }
+
     let gone = match &places {
         Some((name, number)) => {
             let state = match (is_cut_off, is_flagged) {
@@ -34,17 +44,17 @@ pub(super) fn describe_group<'a>(
             };
             format!("{name} {} {state} ({count})", choose_form(*number, "is", "are"))
         }
-        None if is_cut_off => format!("{count} are cut off from the others{nodes}"),
+        None if is_cut_off => format!("{count} are cut off from the others"),
         None => {
             let state = if is_flagged { "went down" } else { "stopped replying" };
-            format!("{count} {state} within {}{nodes}", format_seconds(measure_spread(context, away)))
+            format!("{count} {state} within {}", format_seconds(measure_spread(context, away)))
         }
     };
     let (is_place, name) = (places.is_some(), places.map_or(count, |(name, _)| name));
     let splits = findings.iter().filter(|(check, _)| check.steps.ends_split_brain).count();
     let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
     let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
-    let mut sentences = vec![match splits {
+    let headline = match splits {
         1.. => format!("Split brain in {}: {gone}", format_count(splits, "shard")),
         0 if carrier.steps.restores_votes => format!("Quorum lost: {gone}"),
         0 if uncovered.is_empty() => capitalize(&gone),
@@ -53,7 +63,7 @@ pub(super) fn describe_group<'a>(
             capitalize(&gone),
             format_percent(uncovered.share())
         ),
-    }];
+    };
     if carrier.is(&NODE_UNREACHABLE) && !is_flagged {
         sentences.push(own.summary.trim_end_matches('.').to_owned());
     } else {
@@ -75,7 +85,7 @@ pub(super) fn describe_group<'a>(
     };
     (
         NodeGroup { nodes: away.ids.clone(), is_place, name, title, roles: Vec::new() },
-        sentences.join(". ") + ".",
+        GroupText { headline: headline + ".", details: sentences.join(". ") + "." },
     )
 }
 

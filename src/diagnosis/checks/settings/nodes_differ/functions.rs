@@ -4,6 +4,7 @@
 use super::list_members;
 use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
+use rce_cluster::model::formats::join_first;
 
 /// The finding about primaries that have fewer libraries or functions than another.
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
@@ -26,13 +27,14 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
     let (_, complete) = counts.pop_last()?;
     let are_missing = counts.keys().all(|(libraries, _)| *libraries == 0);
     let lacking = list_members(counts.into_values().flatten());
-    let finding =
-        Finding::new(Subject::nodes(&lacking), format!("Functions differ between primaries: {text}."))
-            .in_situation(if are_missing { "functions_are_missing" } else { "functions_differ" })
-            .with_evidence("functions", evidence)
-            .with_nodes(role::SOURCE, complete.first().map(|node| node.member))
-            .with_nodes(role::PRIMARY, primaries)
-            .with_nodes("LACKING", lacking);
+    let headline = format!("Functions differ between primaries, on {}.", join_first(&lacking, 1));
+    let finding = Finding::new(Subject::nodes(&lacking), headline)
+        .with_details(format!("Found: {text}."))
+        .in_situation(if are_missing { "functions_are_missing" } else { "functions_differ" })
+        .with_evidence("functions", evidence)
+        .with_nodes(role::SOURCE, complete.first().map(|node| node.member))
+        .with_nodes(role::PRIMARY, primaries)
+        .with_nodes("LACKING", lacking);
     Some(finding)
 }
 

@@ -3,7 +3,7 @@
 //! Servers come with modules of their own, so a rolling upgrade adds and renews some. That is no difference while all nodes of each
 //! server version agree. A module that an upgrade has dropped is one, unless it is a part of the old server.
 
-use super::{list_members, summarize};
+use super::{list_members, start_finding};
 use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
 use rce_cluster::model::control_characters::replace_control_characters;
@@ -43,11 +43,10 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         evidence.push((name, nodes));
     }
     let lacking = list_members(lacking);
-    let finding =
-        Finding::new(Subject::nodes(&lacking), summarize("module", differences.len(), &differences))
-            .in_situation("modules_differ")
-            .with_map("modules", evidence)
-            .with_nodes("LACKING", lacking);
+    let finding = start_finding(&lacking, "module", differences.len(), &differences)
+        .in_situation("modules_differ")
+        .with_map("modules", evidence)
+        .with_nodes("LACKING", lacking);
     (!differences.is_empty()).then_some(finding)
 }
 

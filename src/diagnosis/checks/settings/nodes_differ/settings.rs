@@ -1,7 +1,7 @@
 //! Compares the settings that change what clients get: notifications, timeouts and limits on requests. Their defaults are the same
 //! in all versions. Limits that follow the size of a shard are compared within the shard.
 
-use super::{list_members, summarize};
+use super::{list_members, start_finding};
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
@@ -47,12 +47,9 @@ pub(super) fn compare(nodes: &[Node<'_>]) -> Option<Finding> {
             evidence.push((setting, nodes));
         }
     }
-    let finding = Finding::new(
-        Subject::nodes(list_members(changed)),
-        summarize("setting", differences.len(), &differences),
-    )
-    .in_situation("settings_differ")
-    .with_map("settings", evidence);
+    let finding = start_finding(&list_members(changed), "setting", differences.len(), &differences)
+        .in_situation("settings_differ")
+        .with_map("settings", evidence);
     (!differences.is_empty()).then(|| with_changes(finding, &changes))
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{list_members, summarize};
+use super::{list_members, start_finding};
 use crate::checks::prelude::*;
 use rce_cluster::model::control_characters::replace_control_characters;
 
@@ -40,7 +40,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         missing.extend(lacking.iter().map(|(node, _)| (*node, quote_for_shell(name).into_owned())));
     }
     let lacking = list_members(missing.iter().map(|(node, _)| *node));
-    let finding = Finding::new(Subject::nodes(&lacking), summarize("user", differing.len(), &differences))
+    let finding = start_finding(&lacking, "user", differing.len(), &differences)
         .in_situation("users_differ")
         .with_map("missing_users", evidence)
         .with_nodes(role::SOURCE, sources)

@@ -8,11 +8,11 @@ use rce_cluster::model::replying_node::modules::BUILT_IN_MODULES;
 
 const BACKGROUND_THREAD: &str = "jemalloc-bg-thread";
 
-/// Share of the lost memory that a place must have to be its cause.
+/// Share of the wasted memory that a place must have to be its cause.
 const MIN_SHARE: f64 = 0.2;
 
-/// The lost memory by place, in bytes.
-pub(super) struct LostMemory {
+/// The wasted memory by place, in bytes.
+pub(super) struct WastedMemory {
     pub(super) total: u64,
     /// Gaps in the pages that hold objects.
     pub(super) between_objects: u64,
@@ -24,7 +24,7 @@ pub(super) struct LostMemory {
     pub(super) not_counted: u64,
 }
 
-impl LostMemory {
+impl WastedMemory {
     /// `scripts` are the bytes beyond the used memory that belong to scripts. `total` does not contain them.
     pub(super) fn from_info(node: Node<'_>, total: u64, scripts: u64) -> Self {
         let (allocated, outside) = (node.amount("allocator_allocated"), node.amount("rss_overhead_bytes"));
@@ -73,7 +73,7 @@ impl LostMemory {
         }
     }
 
-    /// How the memory came to be lost, as words that follow the name of the node; empty if the server does not show it.
+    /// How the memory came to be wasted, as words that follow the ratio; empty if the server does not show it.
     pub(super) fn describe_origin(&self, node: Node<'_>) -> String {
         let is_in_allocator = self.is_in_gaps() || self.measure_foreign() < self.measure_largest();
         let Some(peak) = node.unsigned("used_memory_peak").filter(|_| is_in_allocator || !self.is_located())

@@ -1,0 +1,63 @@
+//! Where one finding stands for several, it is the worst one, and the others are counted.
+
+use std::time::Duration;
+
+use redis_cluster_exporter::poll_result::PollResult;
+
+use crate::common::scenario::Analyzer;
+use crate::common::simulated_cluster::Cluster;
+
+const CHECK: &str = "memory_exhaustion";
+
+/// Polls a cluster every five seconds. Each item has the used memory of its three primaries, in percent.
+fn watch(polls: &[[u64; 3]]) -> Vec<PollResult> {
+    let mut analyzer = Analyzer::new();
+    let mut results = Vec::new();
+
+    for percents in polls {
+        let mut cluster = Cluster::healthy(3, 1).later(Duration::from_secs(5 * results.len() as u64));
+        for (name, percent) in ["m1", "m2", "m3"].into_iter().zip(percents) {
+            cluster = cluster
+                .info(name, "maxmemory", "100000000")
+                .info(name, "maxmemory_policy", "noeviction")
+                .info(name, "used_memory", &(percent * 1_000_000).to_string());
+        }
+        results.push(analyzer.analyze_without_replays(&cluster.replies()));
+    }
+
+    results
+}
+
+/// How often another node has become the worst one.
+fn count_changes(results: &[PollResult]) -> usize {
+    let checks = results.iter().flat_map(|result| &result.check_results).filter(|it| it.check.code == CHECK);
+    let mut worst = Vec::from_iter(checks.map(|it| &it.state.findings()[0].subject));
+    worst.dedup();
+    worst.len() - 1
+}
+
+#[test]
+fn alert_problem_and_incident_name_the_worst_node() {
+    let last = watch(&[[92, 99, 94]; 130]).pop().unwrap();
+
+    let messages = last.alerts.iter().filter(|it| it.check == CHECK).filter_map(|it| it.message.as_ref());
+    let worst = Vec::from_iter(messages.filter(|message| message.is_worst));
+    assert_eq!(worst.len(), 1);
+    assert!(worst[0].headline.contains("10.0.0.2:6379 is 99 % full"), "{worst:?}");
+
+    let headline = &last.problems.iter().find(|it| it.check == CHECK).unwrap().message.headline;
+    assert!(headline.contains("10.0.0.2:6379") && headline.contains("2 more"), "{headline}");
+
+    let title = last.incidents[0].name_cause();
+    assert!(title.ends_with("(10.0.0.2:6379) and 2 more"), "{title}");
+}
+
+#[test]
+fn similar_nodes_do_not_take_turns_as_the_worst_one() {
+    assert_eq!(count_changes(&watch(&[[98, 99, 92], [99, 98, 92]].repeat(18))), 0);
+}
+
+#[test]
+fn worst_node_changes_at_most_once_a_minute() {
+    assert_eq!(count_changes(&watch(&[[92, 99, 92], [99, 92, 92]].repeat(18))), 3);
+}
