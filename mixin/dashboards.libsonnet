@@ -13,8 +13,6 @@ local withSelector(value, matchers, key='') =
   local config = $._config,
   local dashboard(file) = withSelector(file, config.selector) {
     tags: config.dashboardTags,
-    // The dashboards find each other by their tags.
-    links: [if link.type == 'dashboards' then link { tags: config.dashboardTags } else link for link in super.links],
     refresh: config.dashboardRefresh,
   },
 

@@ -11,6 +11,7 @@ mod ending;
 mod fluctuating_findings;
 mod former_labels;
 mod lasting;
+mod node_findings;
 mod open_findings;
 mod open_problems;
 mod reported_nodes;
@@ -32,6 +33,7 @@ use rce_diagnosis::checks::CheckResult;
 pub use alert::{Alert, AlertPlace};
 pub(crate) use ending::{Record, RecordQuery};
 pub(crate) use former_labels::FormerAlert;
+pub use node_findings::NodeFinding;
 pub use open_problems::OpenProblem;
 pub use text_format::Message;
 pub(crate) use worst_findings::CLEARLY_WORSE;
@@ -55,6 +57,8 @@ pub(crate) struct Alerts {
     labels: former_labels::FormerLabels,
     #[serde(skip)]
     problems: open_problems::ProblemTexts,
+    #[serde(skip)]
+    pub(crate) node_findings: node_findings::NodeFindings,
 }
 
 impl Alerts {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::{Alert, Alerts, FormerAlert, OpenProblem, RecordQuery};
+use crate::alerts::{Alert, Alerts, FormerAlert, NodeFinding, OpenProblem, RecordQuery};
 use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::check_limits::{Expect, Limits};
@@ -179,6 +179,15 @@ impl History {
         view: &ClusterView,
     ) -> Vec<OpenProblem> {
         self.alerts.list_problems(check_results, view)
+    }
+
+    /// Returns the findings of each node.
+    pub(crate) fn list_node_findings(
+        &mut self,
+        check_results: &[CheckResult],
+        view: &ClusterView,
+    ) -> Vec<NodeFinding> {
+        self.alerts.node_findings.update(check_results, view)
     }
 
     /// Holds back the findings about fluctuating values until several polls confirm them, and keeps those open that keep returning.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::{Alert, FormerAlert, OpenProblem};
+use crate::alerts::{Alert, FormerAlert, NodeFinding, OpenProblem};
 use crate::history::History;
 use crate::incidents::{Incident, PollFacts};
 use rce_cluster::commands::{CommandId, Replies};
@@ -71,6 +71,12 @@ pub struct PollResult {
     /// One problem for each firing check, causes first.
     #[doc(hidden)]
     pub problems: Vec<OpenProblem>,
+    /// The findings of each node, the most urgent first.
+    #[doc(hidden)]
+    pub node_findings: Vec<NodeFinding>,
+    /// The limit of each replica's lag in bytes, by the index of the member.
+    #[doc(hidden)]
+    pub lag_limits: Vec<Option<u64>>,
     /// The thresholds in force.
     #[doc(hidden)]
     pub limits: Limits,
@@ -133,6 +139,7 @@ impl PollResult {
         stale.impact = None;
         stale.alerts.clear();
         stale.problems.clear();
+        stale.node_findings.clear();
         stale.former_alerts.clear();
         stale.is_unreachable_together = None;
         stale.redundancy.clear();
@@ -229,6 +236,7 @@ pub fn analyze_snapshots(
     let mut check_results = checks::evaluate_all(&context, overrides);
     add_host_names(&mut check_results, &view);
     history.add_last_findings(&mut check_results, &view);
+    let lag_limits = checks::list_lag_limits(&context);
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
     let (uncovered, has_majority) =
@@ -260,6 +268,8 @@ pub fn analyze_snapshots(
         interval: *interval,
         remaining_work: history.list_remaining_work(view.polled_at),
         problems: history.list_problems(&check_results, &view),
+        node_findings: history.list_node_findings(&check_results, &view),
+        lag_limits,
         limits: limits.clone(),
         view,
         history: summary,

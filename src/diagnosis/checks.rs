@@ -38,11 +38,13 @@ pub use framework::row::{
 pub use framework::source::Source;
 pub use memory::compute_fragmentation_limit;
 pub use reachability::compute_gossip_limit;
+pub use replication::list_lag_limits;
 pub use results::client_failures::{assume_total_outage, measure_failures};
 pub use results::coverage::find_uncovered_slots;
 pub use results::evaluation::{CheckResult, evaluate_all};
 pub use results::groups::group_findings;
 pub use results::notes::notes;
+pub use results::uncounted_harm::{Harm, find_uncounted_harm};
 
 // The checks for which `paste`, or a group of findings, has code of its own.
 pub use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;

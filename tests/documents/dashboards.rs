@@ -8,6 +8,7 @@ mod first_screen;
 mod grafana;
 pub(crate) mod lint;
 pub(crate) mod meaning;
+mod present;
 mod promql;
 mod provisioning;
 mod scrape_intervals;

@@ -1,4 +1,4 @@
-//! `/metrics?series=rules` has the metrics that alert rules read, and two for the dashboards.
+//! `/metrics?series=rules` has the metrics that alert rules read, and three for the dashboards.
 //!
 //! The recording rules in `alerts/migration` need both sets: they record for dashboards.
 
@@ -68,6 +68,10 @@ fn set_adds_only_the_verdict_and_the_problems() {
     unread.retain(|name| SeriesSet::Rules.contains(name) && !read_by_rules.contains(name));
     assert_eq!(
         Vec::from_iter(unread),
-        ["rediscluster_problem_start_timestamp_seconds", "rediscluster_verdict"]
+        [
+            "rediscluster_node_finding_start_timestamp_seconds",
+            "rediscluster_problem_start_timestamp_seconds",
+            "rediscluster_verdict"
+        ]
     );
 }

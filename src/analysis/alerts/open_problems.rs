@@ -15,13 +15,15 @@ use rce_diagnosis::advice::Step;
 use rce_diagnosis::checks::CheckResult;
 
 /// For how long the text of a new problem follows its quantities. They are at their limits when it begins.
-const NEW_FOR: Duration = Duration::from_secs(600);
+pub(super) const NEW_FOR: Duration = Duration::from_secs(600);
 
 /// A firing check, described by one of its findings.
 #[derive(Clone, Debug)]
 pub struct OpenProblem {
     pub check: &'static str,
     pub severity: Severity,
+    /// Sorts the problems: `01` is the first cause, and `01.02` is its second consequence.
+    pub position: String,
     /// Empty unless the finding concerns exactly one node.
     pub node: Arc<str>,
     /// The beginning of the oldest finding of the check.
@@ -55,16 +57,20 @@ impl ProblemTexts {
     /// Returns the problems in the order of the status page: the worst cause, its consequences, and then the next cause.
     pub(super) fn update(&mut self, poll: &TextSources<'_>) -> Vec<OpenProblem> {
         let mut problems = Vec::new();
-        for cause in poll.causes.group() {
-            for result in once(cause.check_result).chain(cause.consequences) {
-                let findings = result.state.findings();
-                let unexplained =
-                    findings.iter().find(|it| poll.causes.find_explanation(result, it).is_none());
-                let Some(finding) = unexplained.or(findings.first()) else { continue };
+        for (cause, number) in poll.causes.group().into_iter().zip(1..) {
+            for (index, result) in once(cause.check_result).chain(cause.consequences).enumerate() {
+                let worst = poll.causes.find_worst(result).map(|(finding, _)| finding);
+                let Some(finding) = worst.or(result.state.findings().first()) else { continue };
+
                 let since = result.since.iter().copied().min().unwrap_or(poll.view.polled_at);
                 problems.push(OpenProblem {
                     check: result.check.code,
                     severity: result.severity,
+                    position: if index == 0 {
+                        format!("{number:02}")
+                    } else {
+                        format!("{number:02}.{index:02}")
+                    },
                     node: if let [node] = &finding.subject.nodes[..] {
                         Arc::clone(node)
                     } else {

@@ -7,3 +7,4 @@ pub(super) mod evaluation;
 pub(super) mod groups;
 mod node_service;
 pub(super) mod notes;
+pub(super) mod uncounted_harm;

@@ -7,7 +7,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{CheckState, Severity};
-use rce_diagnosis::checks::{compute_fragmentation_limit, compute_gossip_limit};
+use rce_diagnosis::checks::{compute_fragmentation_limit, compute_gossip_limit, find_uncounted_harm};
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
@@ -33,8 +33,25 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "problem_start_timestamp_seconds",
         "Beginning of the oldest finding of each firing check. The labels describe one of its findings, in at most 1000 bytes \
-         each. The label position sorts causes before their consequences",
+         each. The label position sorts causes before their consequences: 01.02 is the second consequence of 01",
         ClusterBy(&["check", "severity", "position", "redis_node", "headline", "first_step"], emit_problems),
+    ),
+    Metric::gauge(
+        "node_finding_start_timestamp_seconds",
+        "Beginning of a finding, for each node that it concerns and each check. The position 01 is the most urgent one of \
+         the node. Beyond 200 series in a cluster, a node has only that one, with a general headline",
+        ClusterBy(&["check", "severity", "position", "redis_node", "headline"], emit_node_findings),
+    ),
+    Metric::gauge(
+        "uncounted_harm",
+        "Harm to clients while no request is known to fail: 1 if requests wait, as for a minute after a stall of a primary; \
+         2 if they may fail or lose their writes, as in a split brain; else 0. Absent if too few nodes reply",
+        Cluster(|result| {
+            let impact = result.impact.as_ref()?;
+            let harm =
+                find_uncounted_harm(&result.check_results, impact, &result.view, &result.history.loads)?;
+            Some((harm as u32).into())
+        }),
     ),
     Metric::gauge(
         "limit",
@@ -60,6 +77,12 @@ pub(super) static METRICS: &[Metric] = &[
             let used = result.view.members[index].info()?.unsigned("used_memory")?;
             Some(compute_fragmentation_limit(&result.limits, used as f64).into())
         }),
+    ),
+    Metric::gauge(
+        "node_replication_lag_limit_bytes",
+        "Lag above which replication_lag or replication_lag_critical fires for the replica. It depends on the backlog, the \
+         output buffer and the write rate of its primary",
+        KnownNode(|result, index| Some((*result.lag_limits.get(index)?)?.into())),
     ),
     Metric::gauge(
         "node_name_info",
@@ -107,16 +130,30 @@ fn is_known_to_be_down(result: &PollResult) -> bool {
 }
 
 fn emit_problems(result: &PollResult, emit: &mut EmitSample<'_>) {
-    for (problem, position) in result.problems.iter().zip(1..) {
+    for problem in &result.problems {
         let labels = [
             ("check", problem.check),
             ("severity", problem.severity.as_str()),
-            ("position", &format!("{position:02}")),
+            ("position", &problem.position),
             ("redis_node", &problem.node),
             ("headline", &problem.message.headline),
-            ("first_step", &problem.message.first_step),
+            // A table cannot show code.
+            ("first_step", &problem.message.first_step.replace('`', "")),
         ];
         emit(&labels, result.view.wall_clock.to_wall_time(problem.since).as_seconds().round().into());
+    }
+}
+
+fn emit_node_findings(result: &PollResult, emit: &mut EmitSample<'_>) {
+    for finding in &result.node_findings {
+        let labels = [
+            ("check", finding.check),
+            ("severity", finding.severity.as_str()),
+            ("position", &format!("{:02}", finding.position)),
+            ("redis_node", &finding.node),
+            ("headline", &finding.headline),
+        ];
+        emit(&labels, result.view.wall_clock.to_wall_time(finding.since).as_seconds().round().into());
     }
 }
 

@@ -31,6 +31,7 @@ const READ_BY_RULES: &[&str] = &[
     // The rules of 0.2.0 fire on this metric.
     "rediscluster_check_firing",
     // No rule reads these. With them, the dashboards show the verdict and the problems as early as the alerts do.
+    "rediscluster_node_finding_start_timestamp_seconds",
     "rediscluster_problem_start_timestamp_seconds",
     "rediscluster_verdict",
 ];

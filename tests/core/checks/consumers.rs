@@ -19,7 +19,7 @@ fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
 }
 
-fn fail(cluster: Cluster, names: &[&str]) -> Cluster {
+pub(super) fn fail(cluster: Cluster, names: &[&str]) -> Cluster {
     names.iter().fold(cluster, |cluster, name| cluster.kill(name).seen_by_all(name, FailureFlag::Fail))
 }
 
@@ -28,7 +28,7 @@ fn change_all(change: fn(Cluster, &str) -> Cluster) -> Cluster {
 }
 
 /// Polls each cluster so many times, five seconds apart.
-fn watch(phases: &[(usize, &Cluster)]) -> Vec<PollResult> {
+pub(super) fn watch(phases: &[(usize, &Cluster)]) -> Vec<PollResult> {
     let (mut analyzer, mut results) = (Analyzer::new(), Vec::new());
     for cluster in phases.iter().flat_map(|(polls, cluster)| vec![*cluster; *polls]) {
         let cluster = cluster.clone().later(Duration::from_secs(5 * results.len() as u64));
@@ -37,7 +37,7 @@ fn watch(phases: &[(usize, &Cluster)]) -> Vec<PollResult> {
     results
 }
 
-fn scrape(result: &PollResult, seconds_later: u64) -> Samples {
+pub(super) fn scrape(result: &PollResult, seconds_later: u64) -> Samples {
     let now = result.view.polled_at.plus(Duration::from_secs(seconds_later));
     Samples::parse(&metrics::encode(&[Arc::new(result.clone())], now, ExpositionFormat::PrometheusText))
         .unwrap()

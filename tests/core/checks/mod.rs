@@ -7,6 +7,7 @@ mod check_groups;
 mod configured_alerts;
 mod connections;
 mod consumers;
+mod dashboard_metrics;
 mod data_loss;
 mod failover;
 mod forecasts;

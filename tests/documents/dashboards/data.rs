@@ -34,7 +34,7 @@ const NEED_FAULT: [&str; 12] = [
 
 /// Queries that need a fault which this test does not cause. Other tests have their results.
 const NEED_OTHER_FAULT: [&str; 5] = [
-    "cluster: Fragmentation ratio A",
+    "cluster: What is wrong, and what to do first Until",
     "cluster: Replication links B",
     "cluster: Commands failing B",
     "cluster: Commands failing C",
@@ -42,7 +42,7 @@ const NEED_OTHER_FAULT: [&str; 5] = [
 ];
 
 const RULES: &str = "groups:\n  - name: test\n    rules:\n      - alert: NodeDown\n        \
-     expr: max by (redis_cluster) (rediscluster_node_up == 0) + 1\n        labels: {severity: warning}\n";
+     expr: max by (redis_cluster) (rediscluster_node_up == 0) + 1\n        labels: {priority: P1}\n";
 
 /// Prometheus job of both exporters, and another job of one of them.
 const JOB_OF_BOTH: &str = "redis-cluster";
@@ -66,6 +66,8 @@ fn with_variables(expr: &str, job: &str, node: &str) -> String {
     // This Prometheus has no samples from a minute ago, and the test does not wait for half a minute.
     expr.replace("offset $__interval", "offset 5s")
         .replace(":30s]", ":1s]")
+        .replace("irate(", "rate(")
+        .replace("[2m:1m]", "[2m:1s]")
         .replace("[30d:1m]", "[5m:1s]")
         .replace("$__rate_interval", "5m")
         .replace("$__interval", "1m")

@@ -84,9 +84,8 @@ impl<'a> Panel<'a> {
     /// The title of the column that has the values of a query, or else the letter of the query.
     fn name_query(self, target: &'a Value) -> &'a str {
         let id = text(&target["refId"]);
-        self.json["transformations"][1]["options"]["renameByName"][format!("Value #{id}")]
-            .as_str()
-            .unwrap_or(id)
+        let organize = list(&self.json["transformations"]).last().unwrap_or(&Value::Null);
+        organize["options"]["renameByName"][format!("Value #{id}")].as_str().unwrap_or(id)
     }
 
     /// `type`

@@ -3,9 +3,15 @@
 use serde_json::{Value, json};
 
 use super::evaluate::{assert_sums, assert_values, find_query, series};
-use super::file::{Panel, all_dashboards, list};
+use super::file::{Dashboard, Panel, all_dashboards, list, text};
 
-const PROBLEMS: &str = "cluster: What is wrong, and what to do first A";
+const PROBLEMS: &str = "cluster: What is wrong, and what to do first Since";
+const ENDED_PROBLEMS: &str = "cluster: What is wrong, and what to do first Until";
+
+fn find_panel(location: &str) -> Panel<'static> {
+    let mut panels = all_dashboards().iter().flat_map(Dashboard::data_panels);
+    panels.find(|panel| panel.location() == location).expect(location)
+}
 
 /// Checks the sum of the values of the query at `location`.
 fn assert_rows(location: &str, input: &[Value], rows: &[(&str, f64)]) {
@@ -50,8 +56,10 @@ fn primary_shows_the_lag_of_its_own_replicas() {
     for (node, primary) in [("redis_node='a'", "n"), ("redis_node='b'", "m")] {
         input.push(series("node_name_info", &format!("{node},primary={primary:?}"), 1));
         input.push(series("node_replication_lag_bytes", node, 70));
+        input.push(series("node_replication_lag_limit_bytes", node, 50));
     }
     assert_sums(&find_query("node: Replication lag A"), "redis_node", &input, "0m", &[("a", 70.0)]);
+    assert_sums(&find_query("node: Replication lag B"), "redis_node", &input, "0m", &[("a", 50.0)]);
 }
 
 #[test]
@@ -65,11 +73,117 @@ fn problem_is_one_row_and_loses_its_step_when_it_ends() {
         input.push(series("problem_start_timestamp_seconds", &labels, "1x20 stale _x58 1200x40 stale"));
         input.push(series("view_rank", &format!("instance={exporter:?}"), "6x400"));
     }
-    for (time, severity, step) in [("25m", "P2", "Wait."), ("50m", "was P2", "")] {
-        assert_sums(&find_query(PROBLEMS), "severity", &input, time, &[(severity, 1_200_000.0)]);
-        assert_sums(&find_query(PROBLEMS), "first_step", &input, time, &[(step, 1_200_000.0)]);
+    for (at, time, severity, step, value) in
+        [(PROBLEMS, "25m", "P2", "Wait.", 1_200_000.0), (ENDED_PROBLEMS, "50m", "was P2", "", 1_800_000.0)]
+    {
+        assert_sums(&find_query(at), "severity", &input, time, &[(severity, value)]);
+        assert_sums(&find_query(at), "first_step", &input, time, &[(step, value)]);
     }
-    assert_values(&input, "95m", &[(PROBLEMS, None)]);
+
+    for (at, time) in [(ENDED_PROBLEMS, "25m"), (PROBLEMS, "50m"), (ENDED_PROBLEMS, "95m")] {
+        assert_values(&input, time, &[(at, None)]);
+    }
+}
+
+#[test]
+fn ended_problem_has_its_last_text() {
+    let mut input = vec![series("view_rank", "", "6x100")];
+    for (headline, values) in [("a", "1x3 stale"), ("z", "_x4 1x3 stale"), ("m", "_x8 1x2 stale")] {
+        let labels = format!("check='node_slow',severity='P2',headline={headline:?}");
+        input.push(series("problem_start_timestamp_seconds", &labels, values));
+    }
+
+    assert_sums(&find_query(ENDED_PROBLEMS), "headline", &input, "20m", &[("m", 150_000.0)]);
+}
+
+#[test]
+fn consequence_has_no_row_although_it_came_first() {
+    let problem = |labels, values| series("problem_start_timestamp_seconds", labels, values);
+    let input = [
+        series("view_rank", "", "6x100"),
+        problem("check='node_failed',position='01'", "1x3 stale"),
+        problem("check='node_failed',position='01.01'", "_x4 1x36 stale"),
+        problem("check='slots_uncovered',position='01'", "_x4 60x36 stale"),
+    ];
+
+    for at in [PROBLEMS, "fleet: Findings A"] {
+        assert_sums(&find_query(at), "check", &input, "5m", &[("slots_uncovered", 60_000.0)]);
+    }
+    assert_values(&input, "5m", &[(ENDED_PROBLEMS, None)]);
+    assert_sums(&find_query(ENDED_PROBLEMS), "check", &input, "20m", &[("slots_uncovered", 600_000.0)]);
+}
+
+#[test]
+fn no_failing_command_is_green_only_without_other_harm() {
+    let states = &find_panel("cluster: Commands failing").options("mappings")[0][0]["options"];
+    for (harm, shown, color) in [(0, 0, "green"), (1, 3, "orange"), (2, 4, "orange")] {
+        let input = [
+            series("view_rank", "", 6),
+            series("impact_commands_ratio", "effect='commands_fail'", 0),
+            series("uncounted_harm", "", harm),
+        ];
+
+        for at in ["cluster: Commands failing A", "fleet: Clusters, worst first Failing"] {
+            assert_rows(at, &input, &[("", shown.into())]);
+        }
+        assert_eq!(states[shown.to_string()]["color"], color);
+    }
+}
+
+#[test]
+fn spare_votes_are_green_only_if_there_are_any() {
+    let thresholds = find_panel("cluster: Spare votes").options("thresholds")[0];
+    assert_eq!(thresholds["steps"][1], json!({ "color": "green", "value": 1 }));
+}
+
+#[test]
+fn fleet_and_firing_checks_begin_with_p1() {
+    let order = &find_panel("fleet: Clusters, worst first").json["options"]["sortBy"];
+    assert_eq!(order[0], json!({ "displayName": "Verdict", "desc": true }));
+
+    // Prometheus sorts by the label whose name comes first in the alphabet.
+    let input = [series("view_rank", "", 6), series("finding", "check='split_brain',severity='P1'", 1)];
+    assert_sums(&find_query("cluster: Firing checks B"), "alert", &input, "0m", &[("P1 split_brain", 6.0)]);
+}
+
+#[test]
+fn only_p1_shades_the_graphs() {
+    let mut input = Vec::new();
+    for priority in ["P1", "P2", "P3"] {
+        let labels =
+            format!("alertname={priority:?},priority={priority:?},alertstate='firing',redis_cluster='c'");
+        input.push(json!({ "series": format!("ALERTS{{{labels}}}"), "values": "1" }));
+    }
+
+    for dashboard in all_dashboards() {
+        let at = format!("{}: annotation {}", dashboard.name, text(&dashboard.annotations()[0]["name"]));
+        assert_sums(&find_query(&at), "alertname", &input, "0m", &[("P1", 1.0)]);
+    }
+}
+
+#[test]
+fn no_open_panel_needs_a_setting() {
+    for panel in all_dashboards().iter().flat_map(|dashboard| list(&dashboard.json["panels"])) {
+        assert!(!text(&panel["fieldConfig"]["defaults"]["noValue"]).contains("needs"), "{}", panel["title"]);
+    }
+}
+
+#[test]
+fn totals_count_a_pair_once_and_no_keys_of_replicas() {
+    let mut input = Vec::new();
+    for exporter in ["a", "b"] {
+        for (node, slots) in [("m1", 8192), ("m2", 8192), ("r1", 0)] {
+            let labels = format!("instance={exporter:?},redis_node={node:?}");
+            input.push(series("node_slots_owned", &labels, slots));
+            for metric in ["node_keys", "node_memory_used_bytes", "node_clients_connected"] {
+                input.push(series(metric, &labels, 10));
+            }
+        }
+    }
+
+    for (name, total) in [("keys", 20.0), ("memory", 30.0), ("clients", 30.0)] {
+        assert_rows(&format!("cluster: Total {name} A"), &input, &[("", total)]);
+    }
 }
 
 #[test]
@@ -83,7 +197,11 @@ fn fragmented_node_has_no_ratio_from_when_it_was_empty() {
     let input = values.map(|(metric, values)| series(metric, "redis_node='n'", values));
     assert_sums(&find_query("cluster: Fragmentation ratio A"), "redis_node", &input, "1h", &[("n", 2.0)]);
     for (time, ratio) in [("0m", 0.0), ("1h", 2.0)] {
-        let worst = ["cluster: Worst fragmentation A", "fleet: Clusters, worst first Fragmentation"];
+        let worst = [
+            "cluster: Worst fragmentation A",
+            "cluster: Fragmentation ratio A",
+            "fleet: Clusters, worst first Fragmentation",
+        ];
         assert_values(&input, time, &worst.map(|at| (at, Some(ratio))));
     }
 }

@@ -89,7 +89,9 @@ fn tables_refer_to_columns_that_exist() {
         let (at, has_several) = (panel.location(), panel.targets().len() > 1);
         let steps = list(&panel.json["transformations"]);
         let ids: Vec<_> = steps.iter().map(|step| text(&step["id"])).collect();
-        assert_eq!(ids, [if has_several { "merge" } else { "sortBy" }, "organize"], "{at}");
+        let expected: &[&str] =
+            if has_several { &["sortBy", "merge", "organize"] } else { &["sortBy", "organize"] };
+        assert_eq!(ids, expected, "{at}");
         let options = &steps.last().unwrap()["options"];
         let names = options["renameByName"].as_object().unwrap();
         assert!(options["indexByName"].as_object().unwrap().keys().eq(names.keys()), "{at}");

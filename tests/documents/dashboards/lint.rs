@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 use super::file::{Dashboard, Panel, list, text};
 
-/// Tag that links the dashboards with each other.
 const TAG: &str = "redis-cluster-exporter";
 
 /// Allowed units of Grafana. Bytes have only one, that of the exporter's messages, and so have rates of operations.
-const UNITS: [&str; 10] = [
+const UNITS: [&str; 11] = [
     "none",
+    "locale",
     "string",
     "percentunit",
     "s",
@@ -133,23 +133,23 @@ fn check_variables(dashboard: &Dashboard, problems: &mut Problems) {
 
 fn check_links(dashboard: &Dashboard, problems: &mut Problems) {
     let links = list(&dashboard.json["links"]);
-    let siblings = |link: &&Value| link["type"] == "dashboards" && link["tags"] == json!([TAG]);
-    let sibling = links.iter().find(siblings);
-    let kept = if dashboard.name == "fleet" {
-        // Grafana would pass "All" on to a variable that takes one cluster.
-        problems.require(
-            links.iter().all(|link| link["includeVars"] == false),
-            "fleet",
-            "passes all clusters",
-        );
-        ["cluster", "node"].iter().all(|name| {
-            let url = format!("/d/rediscluster-{name}?${{datasource:queryparam}}&${{job:queryparam}}");
-            links.iter().any(|link| link["url"] == url && link["keepTime"] == true)
-        })
-    } else {
-        sibling.is_some_and(|link| link["includeVars"] == true && link["keepTime"] == true)
-    };
-    problems.require(kept, dashboard.name, "no link to the other dashboards with variables and time");
+    problems.require(
+        links.iter().all(|link| link["includeVars"] == false),
+        dashboard.name,
+        "passes all variables",
+    );
+
+    for other in ["fleet", "cluster", "node"].into_iter().filter(|name| *name != dashboard.name) {
+        let mut url = format!("/d/rediscluster-{other}?${{datasource:queryparam}}&${{job:queryparam}}");
+        // The fleet shows all clusters, and the other dashboards take only one.
+        if ![dashboard.name, other].contains(&"fleet") {
+            url += "&${redis_cluster:queryparam}";
+        }
+
+        let is_linked = links.iter().any(|link| link["url"] == url && link["keepTime"] == true);
+        problems.require(is_linked, dashboard.name, &format!("no link {url}"));
+    }
+
     let page = if dashboard.name == "fleet" { "/" } else { "/clusters/${redis_cluster}" };
     let url = format!("${{exporter}}{page}");
     problems.require(

@@ -17,7 +17,7 @@ use crate::common::config_example::config_keys;
 
 /// Metrics that Prometheus adds, with their labels.
 const PROMETHEUS_METRICS: [(&str, &[&str]); 2] =
-    [("up", &[]), ("ALERTS", &["redis_cluster", "alertname", "alertstate", "severity"])];
+    [("up", &[]), ("ALERTS", &["redis_cluster", "alertname", "alertstate", "priority"])];
 
 /// Labels that only queries create.
 const QUERY_LABELS: [&str; 3] = ["job", "instance", "host"];
@@ -77,6 +77,7 @@ impl Catalogue {
         let mut wrong: Vec<String> = query
             .selectors
             .iter()
+            .filter(|selector| !is_guard_of_rate(selector, query))
             .flat_map(|selector| self.check_selector(selector, dashboard, is_difference))
             .collect();
         let labels: BTreeSet<&str> = self.0.values().flat_map(|known| &known.labels).map(|l| &**l).collect();
@@ -129,7 +130,7 @@ impl Catalogue {
             }
         }
         let function = &*selector.function;
-        if !is_difference && known.is_counter != ["rate", "increase"].contains(&function) {
+        if !is_difference && known.is_counter != ["rate", "irate", "increase"].contains(&function) {
             wrong.push(format!("{name} in {function}()"));
         }
         if matches!(selector.aggregation, Some("sum" | "avg" | "count")) && name != SUMMED_BY_EXPORTER {
@@ -138,12 +139,19 @@ impl Catalogue {
                 selector.aggregation
             ));
         }
-        if function == "rate" && !matches!(selector.range.as_deref(), Some("$__rate_interval" | "3m" | "5m"))
+        if function == "rate" && !matches!(selector.range.as_deref(), Some("$__rate_interval" | "1m" | "5m"))
         {
             wrong.push(format!("rate({name}) neither over [$__rate_interval] nor over a few minutes"));
         }
         wrong
     }
+}
+
+/// Whether it is the second selector in `irate(x[3m]) and x`, which only tests that the series exists.
+fn is_guard_of_rate(selector: &Selector, query: &Query) -> bool {
+    let mut rates = query.selectors.iter().filter(|other| other.function == "irate");
+    selector.range.is_none()
+        && rates.any(|rate| rate.metric == selector.metric && rate.matchers == selector.matchers)
 }
 
 fn color(severity: Severity) -> &'static str {

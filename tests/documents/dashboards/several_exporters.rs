@@ -16,7 +16,7 @@ const NODES_DOWN: [&str; 3] =
 const UNCOVERED: [&str; 3] =
     ["cluster: Uncovered slots A", "fleet: Clusters, worst first Uncovered", "fleet: Uncovered slots A"];
 const FINDINGS: [&str; 3] = [
-    "cluster: What is wrong, and what to do first A",
+    "cluster: What is wrong, and what to do first Since",
     "fleet: Findings A",
     "node: Findings about this node A",
 ];
@@ -26,7 +26,7 @@ fn exporter(name: &str, reachable: u32, covered: Option<u32>) -> Vec<Value> {
     let is_complete = reachable == 6;
     let check = if reachable == 0 { "cluster_unreachable" } else { "quorum_lost" };
     let check = format!("check={check:?},severity='P1'");
-    let finding = format!("{check},redis_node='n'");
+    let finding = format!("{check},redis_node='n',position='01'");
     let is_blind = reachable == 0 && covered.is_none();
     let rank = if covered == Some(0) { 0.5 } else { reachable.into() };
     let mut values = vec![
@@ -42,6 +42,7 @@ fn exporter(name: &str, reachable: u32, covered: Option<u32>) -> Vec<Value> {
     values.extend(covered.map(|slots| ("slots_covered", "", slots)));
     if !is_complete {
         values.extend([("finding", &*finding, 1), ("problem_start_timestamp_seconds", &*finding, 1)]);
+        values.push(("node_finding_start_timestamp_seconds", &*finding, 1));
     }
     let labelled = values.iter().map(|(metric, labels, value)| {
         series(metric, &format!("instance={name:?},{labels}"), format!("{value}x240"))
@@ -80,6 +81,7 @@ fn healthy_cluster_is_healthy_next_to_an_exporter_that_sees_less() {
             ("cluster: Replication lag in bytes A", Some(0.0)),
             ("cluster: Worst lag B", Some(0.0)),
             (FINDINGS[0], None),
+            ("cluster: What is wrong, and what to do first Until", None),
             ("cluster: Nodes Reachable", Some(1.0)),
             ("cluster: Nodes D", None),
             ("fleet: Unknown A", Some(0.0)),

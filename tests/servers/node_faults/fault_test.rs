@@ -37,7 +37,9 @@ const LEFT: [&str; 4] = [
 
 /// Metrics that it may have as well: the response time of its last invalid reply, and the lag of a replica, which its
 /// primary reports.
-const MAY_BE_LEFT: [&str; 6] = [
+const MAY_BE_LEFT: [&str; 8] = [
+    "rediscluster_node_finding_start_timestamp_seconds",
+    "rediscluster_node_replication_lag_limit_bytes",
     "rediscluster_finding",
     "rediscluster_problem_start_timestamp_seconds",
     "rediscluster_node_response_seconds",

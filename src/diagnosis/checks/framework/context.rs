@@ -94,6 +94,11 @@ impl<'a> Context<'a> {
         check.find_severity(self.overrides) == Some(Severity::P1)
     }
 
+    /// Whether the configuration lets a check run.
+    pub(in crate::checks) fn is_enabled(&self, check: &Check) -> bool {
+        check.find_severity(self.overrides).is_some()
+    }
+
     /// The configured hold of a check.
     pub(in crate::checks) fn find_hold(&self, check: &Check) -> Duration {
         check.find_hold(self.overrides)

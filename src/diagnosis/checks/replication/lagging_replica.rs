@@ -22,7 +22,7 @@ pub(super) struct LaggingReplica<'a> {
 
 impl<'a> LaggingReplica<'a> {
     /// `None` if the lag is not known. The last known lag of a replica that does not reply counts while its primary sends to it.
-    fn from_index(context: &Context<'a>, index: usize) -> Option<Self> {
+    pub(super) fn from_index(context: &Context<'a>, index: usize) -> Option<Self> {
         let member = &context.view.members[index];
         let replica = Self {
             member,

@@ -11,8 +11,10 @@ const SCOPE: Scope = Scope::Cluster;
 pub(super) fn list_sections() -> Vec<Section> {
     vec![
         Section::open("", list_first_screen()),
+        Section::open("", list_totals()),
         Section::open("", list_state()),
         Section::open("", list_load()),
+        Section::closed("Commands", details::list_commands()),
         Section::closed("Slots", details::list_slots()),
         Section::closed("Topology", details::list_topology()),
         Section::closed("Replication", details::list_replication()),
@@ -37,12 +39,14 @@ fn list_first_screen() -> Vec<Panel> {
                 "Share of the requests of applications that fail now. It is unknown where requests may \
                  fail before they reach a server. For slots without service it is estimated from the \
                  rates before the fault, or is their share of all slots. A split brain adds the share of \
-                 the slots that have two primaries.",
+                 the slots that have two primaries. *Delayed*: none has failed, but a node is slow, or a \
+                 primary has stalled in the last minute. *At risk*: none has failed, but a check reports \
+                 harm to clients.",
             )
-            .series("Requests", max(ALL, SCOPE.keep_best(FAILING_REQUESTS)))
+            .series("Requests", max(ALL, SCOPE.keep_best(FAILING_OR_HARMED)))
             .series("Split-brain slots", r#"max(@impact_slots_ratio{effect="two_primaries"}) > 0"#)
             .series("Slots", format!("min({FAILING_SLOTS}) > 0 unless on () {FAILING_REQUESTS}"))
-            .runbooks(&["slots_uncovered", "commands_refused"]),
+            .runbooks(&["slots_uncovered", "commands_refused", "node_slow"]),
         tile("Nodes down", COUNT.warn_from(1.0, "orange"))
             .about(
                 "Known nodes that did not reply in the last poll. It is unknown if no exporter sees the \
@@ -83,15 +87,16 @@ fn list_first_screen() -> Vec<Panel> {
             .series("{{reason}}", agreed_peak("reason", "@slots_uncovered"))
             .runbooks(&["slots_uncovered"])
             .width(6),
-        graph("Replication lag in bytes", BYTES)
-            .about(
-                "Difference between the offsets of a replica and its primary at the same moment. The lag \
-                 of a replica that does not reply is an estimate.",
-            )
-            .nodes(agreed_peak(NODE, "@node_replication_lag_bytes"))
-            .limit("replication_lag_bytes")
-            .runbooks(&["replication_lag", "replication_lag_critical"])
-            .width(6),
+        finish_lag(
+            graph("Replication lag in bytes", BYTES)
+                .about(
+                    "Difference between the offsets of a replica and its primary at the same moment. The \
+                     lag of a replica that does not reply is an estimate. Each replica has an orange line \
+                     at its limit, which depends on the buffers of its primary.",
+                )
+                .nodes(agreed_peak(NODE, "@node_replication_lag_bytes")),
+            min(NODE, "@node_replication_lag_limit_bytes"),
+        ),
         finish_fragmentation(
             graph("Fragmentation in bytes", BYTES).nodes(peak(NODE, "@node_memory_fragmentation_bytes")),
         ),
@@ -104,26 +109,54 @@ fn list_first_screen() -> Vec<Panel> {
 
 fn build_problem_table() -> Panel {
     let open = min("check, severity, position, redis_node, headline, first_step", SCOPE.keep_best(PROBLEMS));
-    let seen = format!("last_over_time(({PROBLEMS} and on (instance) topk(1, @view_rank))[$__range:30s])");
-    let earlier = format!(
-        r#"label_replace({}, "severity", "was $1", "severity", "(.*)")"#,
-        max("check, severity, redis_node, headline", seen)
-    );
+
     start_problem_table("What is wrong, and what to do first", 8)
         .about(
-            "One row for each check that fires (P1, P2, P3), causes first. Then one for each check \
-             that fired earlier in the time range. The status page has all nodes and all steps.",
+            "One row for each problem (P1, P2, P3), without its consequences. Then one for each problem \
+             that has ended in the time range. The status page has all nodes and all steps.",
         )
-        .label("Problem", 0, PROSE, "headline")
+        .label("Problem", 380, PROSE, "headline")
         .label("First step", 0, PROSE, "first_step")
         .label("Node", 160, NODE_LINK, "redis_node")
-        .column(
-            "Since",
-            115,
-            TIME,
-            format!("1000 * (bottomk by (check) (1, {open})\nor on (check) topk by (check) (1, {earlier}))"),
-        )
+        .column("Since", 115, TIME, format!("1000 * bottomk by (check) (1, {open})"))
+        .column("Until", 115, TIME, find_ended_problems())
         .label("Runbook", 190, RUNBOOK_LINK, "check")
+}
+
+/// The last text of each check that no longer fires, and its last time. A check that has ended as a consequence is left out.
+fn find_ended_problems() -> String {
+    let texts = "@problem_start_timestamp_seconds";
+    let last_seen =
+        format!("max_over_time((timestamp({texts}) and on (instance) topk(1, @view_rank))[$__range:30s])");
+    let last_text = format!("topk by (check) (1, {last_seen})");
+    let ended = format!("{last_text}\nand last_over_time({PROBLEMS}[$__range]) unless on (check) {texts}");
+
+    let rows = max("check, severity, redis_node, headline", ended);
+    format!(r#"1000 * label_replace({rows}, "severity", "was $1", "severity", "(.*)")"#)
+}
+
+fn list_totals() -> Vec<Panel> {
+    vec![
+        tile("Total keys", TOTAL)
+            .about("Keys of all primaries that own slots and reply.")
+            .query(sum(ALL, max("redis_node, db", format!("@node_keys{OF_PRIMARIES}")))),
+        tile("Total memory", BYTES)
+            .about("Used memory of all nodes that reply, replicas included.")
+            .query(sum(ALL, max(NODE, "@node_memory_used_bytes"))),
+        tile("Total clients", TOTAL)
+            .about("Connections of clients to all nodes that reply.")
+            .query(sum(ALL, max(NODE, "@node_clients_connected"))),
+        tile("Requests per second", RATE)
+            .about("Requests of applications to all nodes, without monitoring, logins and replication.")
+            .query(sum(ALL, present_rate(NODE, "@node_requests_total"))),
+        tile("Memory, fullest node", PERCENT.decimals(0))
+            .about(
+                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
+                 keys is normally full.",
+            )
+            .query(max(ALL, MEMORY_USAGE))
+            .runbooks(&["memory_exhaustion"]),
+    ]
 }
 
 fn build_node_table() -> Panel {
@@ -131,24 +164,26 @@ fn build_node_table() -> Panel {
         |labels, series: &str| format!("topk by (redis_node) (1, max by (redis_node, {labels}) ({series}))");
     let last_info =
         "@node_info or on (redis_node) last_over_time(@node_info[$__range]) and on (redis_node) @node_up";
-    let findings = ["P1", "P2", "P3"].map(|it| format!(r#"@finding{{severity="{it}", redis_node!=""}}"#));
-    let most_urgent = format!("({})", findings.join(" or on (instance, redis_node) "));
+    let most_urgent = r#"@node_finding_start_timestamp_seconds{position="01"}"#;
+
     table("Nodes", 12)
         .about(
             "All known nodes, those with a problem first. *Shard of*: the primary of its shard. \
-             *Finding*: its most urgent check that fires. *State*: of the cluster, according to this \
-             node. *Memory*: used share of its limit. Zone and version are the last known ones.",
+             *Finding*: its most urgent check that fires (P1, P2, P3). *State*: of the cluster, \
+             according to this node. *Memory*: used share of its limit. Zone and version are the last \
+             known ones.",
         )
-        .query(pick("role, primary", &SCOPE.keep_best("@node_name_info")))
+        .query(pick("role, primary", "@node_name_info and on (instance) topk(1, @view_rank)"))
         .query(pick("availability_zone, version", last_info))
         .query(pick("error", "@node_ask_error unless on (redis_node) @node_up == 1"))
-        .query(pick("check", &SCOPE.keep_best(&most_urgent)))
+        .query(pick("severity, check", &SCOPE.keep_best(most_urgent)))
         .label("Node", 0, NODE_LINK, "redis_node")
         .label("Role", 85, TEXT, "role")
-        .label("Zone", 105, TEXT, "availability_zone")
+        .label("Zone", 90, TEXT, "availability_zone")
         .label("Shard of", 145, TEXT, "primary")
-        .column("Reachable", 105, YES_OR_NO, max(NODE, "@node_up and on (instance) @view_rank > 0"))
+        .column("Reachable", 100, YES_OR_NO, max(NODE, "@node_up and on (instance) @view_rank > 0"))
         .label("Error", 80, TEXT, "error")
+        .label("P", 50, PRIORITY, "severity")
         .label("Finding", 175, TEXT, "check")
         .column("State", 60, CLUSTER_STATE, max(NODE, "@node_cluster_state_ok"))
         .column("Flagged by", 95, COUNT.warn_from(1.0, "orange"), max(NODE, "@node_suspected_by"))
@@ -158,13 +193,19 @@ fn build_node_table() -> Panel {
         .column("Response", 85, RESPONSE_TIME, max(NODE, "@node_response_seconds"))
         .column("Clients", 70, COUNT, max(NODE, "@node_clients_connected"))
         .column("Uptime", 95, UPTIME, min(NODE, "@node_uptime_seconds"))
-        .label("Version", 90, TEXT, "version")
+        .label("Version", 85, TEXT, "version")
         .sort_by(&["Reachable", "-Finding", "Shard of", "Role"])
         .runbooks(&["node_failed", "node_unreachable", "node_suspected", "slots_uncovered"])
 }
 
 const AVAILABILITY: Style =
     COUNT.states(&[("0", "down", "orange"), ("1", "up", "green"), ("2", "unknown", "purple")]);
+
+/// Prometheus sorts series by their labels, in the order of the alphabet. So the label `alert` puts P1 first.
+fn find_firing_checks() -> String {
+    let firing = SCOPE.best_peak("severity, check", "@finding");
+    format!(r#"6 * label_join({firing}, "alert", " ", "severity", "check")"#)
+}
 
 fn list_state() -> Vec<Panel> {
     vec![
@@ -175,7 +216,7 @@ fn list_state() -> Vec<Panel> {
                  is often the cause.",
             )
             .series("verdict", SCOPE.best_peak(ALL, "@verdict") + " or vector(3)")
-            .series("{{severity}} {{check}}", SCOPE.best_peak("severity, check", "@finding") + " * 6"),
+            .series("{{alert}}", find_firing_checks()),
         timeline("Node availability", AVAILABILITY)
             .about(
                 "The state of the worst node, and each node that did not reply at some time in the time \
@@ -192,13 +233,13 @@ fn list_state() -> Vec<Panel> {
             .query("max(@slots_contested)")
             .runbooks(&["split_brain"])
             .width(3),
-        tile("Spare votes", COUNT.warn_below(0.0, "red"))
+        tile("Spare votes", COUNT.warn_below(1.0, "red").states(&[("0", "0", "orange")]))
             .about(
                 "Voting primaries that reach each other, minus the votes that a failover needs. Below 0, \
                  no failover can happen. At 0, one more failure is enough for that.",
             )
             .query("max(@voting_primaries_reachable - @quorum_size)")
-            .runbooks(&["quorum_lost"])
+            .runbooks(&["quorum_lost", "node_failed"])
             .width(3),
         tile("Partitions", COUNT.warn_from(2.0, "orange"))
             .about("Groups of nodes that reach each other. 1: no partition.")
@@ -214,28 +255,11 @@ fn list_state() -> Vec<Panel> {
             .about("Age of the last poll, and of everything on this page. Above 120 s it counts as a P2.")
             .query("time() - max(@poll_timestamp_seconds)")
             .width(3),
-        tile("Requests per second", RATE)
-            .about("Requests of applications to all nodes, without monitoring, logins and replication.")
-            .query(sum(ALL, rate(NODE, "@node_requests_total")))
-            .width(3),
-        tile("Memory, fullest node", PERCENT.decimals(0))
-            .about(
-                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
-                 keys is normally full.",
-            )
-            .query(max(ALL, MEMORY_USAGE))
-            .runbooks(&["memory_exhaustion"])
-            .width(3),
     ]
 }
 
 const HITS: &str = "@node_keyspace_hits_total";
 const MISSES: &str = "@node_keyspace_misses_total";
-
-/// The rate of a counter on all nodes, by command.
-fn sum_by_command(counter: &str) -> String {
-    sum("command", rate("redis_node, command", counter))
-}
 
 fn list_load() -> Vec<Panel> {
     vec![
@@ -269,7 +293,7 @@ fn list_load() -> Vec<Panel> {
             .runbooks(&["node_saturated"]),
         graph("CPU by node", PERCENT)
             .about("CPU time of the server process: 100 % is one core.")
-            .nodes(max(NODE, CPU)),
+            .nodes(cpu_rate(NODE, "seconds_total")),
         graph("Hit rate by node", PERCENT)
             .about("Share of the lookups that found their key.")
             .nodes(format!("1 / (1 + {} / {}) >= 0", rate(NODE, MISSES), rate(NODE, HITS)))
@@ -312,28 +336,5 @@ fn list_load() -> Vec<Panel> {
             )
             .series("received", sum(ALL, rate(NODE, "@node_net_received_bytes_total")))
             .series("sent", sum(ALL, rate(NODE, "@node_net_sent_bytes_total"))),
-        graph("Calls by command", RATE)
-            .about(
-                "Calls per second on all nodes, including those of monitoring and replication. The \
-                 exporter needs the setting `command_stats`.",
-            )
-            .series("{{command}}", sum_by_command("@node_command_calls_total"))
-            .if_empty("unknown: needs command_stats"),
-        graph("Latency by command", SECONDS)
-            .about(
-                "Average execution time of a call on all nodes. With `latency_stats`, also the highest \
-                 99th percentile of a node since its statistics were reset. The exporter needs the \
-                 setting `command_stats`.",
-            )
-            .series(
-                "{{command}}",
-                format!(
-                    "{} / ({} > 0)",
-                    sum_by_command("@node_command_duration_seconds_total"),
-                    sum_by_command("@node_command_calls_total")
-                ),
-            )
-            .series("{{command}} p99", peak("command", r#"@node_command_latency_seconds{percentile="99"}"#))
-            .if_empty("unknown: needs command_stats"),
     ]
 }

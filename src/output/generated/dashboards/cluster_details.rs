@@ -65,6 +65,39 @@ pub(super) fn list_slots() -> Vec<Panel> {
     ]
 }
 
+/// The rate of a counter on all nodes, by command.
+fn sum_by_command(counter: &str) -> String {
+    sum("command", rate("redis_node, command", counter))
+}
+
+pub(super) fn list_commands() -> Vec<Panel> {
+    vec![
+        graph("Calls by command", RATE)
+            .about(
+                "Calls per second on all nodes, including those of monitoring and replication. The \
+                 exporter needs the setting `command_stats`.",
+            )
+            .series("{{command}}", sum_by_command("@node_command_calls_total"))
+            .if_empty("unknown: needs command_stats"),
+        graph("Latency by command", SECONDS)
+            .about(
+                "Average execution time of a call on all nodes. With `latency_stats`, also the highest \
+                 99th percentile of a node since its statistics were reset. The exporter needs the \
+                 setting `command_stats`.",
+            )
+            .series(
+                "{{command}}",
+                format!(
+                    "{} / ({} > 0)",
+                    sum_by_command("@node_command_duration_seconds_total"),
+                    sum_by_command("@node_command_calls_total")
+                ),
+            )
+            .series("{{command}} p99", peak("command", r#"@node_command_latency_seconds{percentile="99"}"#))
+            .if_empty("unknown: needs command_stats"),
+    ]
+}
+
 pub(super) fn list_topology() -> Vec<Panel> {
     vec![
         graph("Nodes by role", COUNT)
@@ -189,18 +222,18 @@ pub(super) fn list_memory() -> Vec<Panel> {
             )
             .limit("memory_used_ratio")
             .width(12),
-        graph("Fragmentation ratio", RATIO)
+        graph("Fragmentation ratio", RATIO.states(&[("0", "low", "")]))
             .about(
-                "Resident memory divided by allocated memory. A node is drawn only while it wastes much \
-                 memory. Other ratios mean nothing: 3 to 5 is normal for small idle servers.",
+                "Resident memory divided by allocated memory. *Low*: the node wastes so little that its \
+                 ratio means nothing. 3 to 5 is normal for small idle servers.",
             )
-            .nodes(format!("max_over_time({}{HALF_MINUTES}) > 0", max(NODE, FRAGMENTATION)))
+            .nodes(format!("max_over_time({}{HALF_MINUTES})", max(NODE, FRAGMENTATION)))
             .limit("fragmentation_elevated_ratio")
             .limit("fragmentation_ratio")
             .width(12),
         graph("Evicted and expired keys", RATE)
             .about("Per second, all nodes. Evictions are normal for a cache; otherwise they lose data.")
-            .series("evicted", sum(ALL, burst_rate(NODE, "@node_keys_evicted_total")))
+            .series("evicted", sum(ALL, rate(NODE, "@node_keys_evicted_total")))
             .series("expired", sum(ALL, rate(NODE, "@node_keys_expired_total")))
             .runbooks(&["eviction_pressure"])
             .width(12),
@@ -219,7 +252,7 @@ pub(super) fn list_bus() -> Vec<Panel> {
                 "Sent per second, all nodes. Many messages of the types fail, update and auth mean that \
                  the cluster keeps changing. publish comes from applications and goes to every node.",
             )
-            .series("{{type}}", sum("type", burst_rate("redis_node, type", "@node_bus_messages_sent_total"))),
+            .series("{{type}}", sum("type", rate("redis_node, type", "@node_bus_messages_sent_total"))),
         graph("Failed bus links", COUNT)
             .about(
                 "Links that are down, and links that were closed within 5 minutes because their send \
@@ -266,12 +299,12 @@ pub(super) fn list_migrations() -> Vec<Panel> {
                 "MOVED and ASK replies per second, by node. Many of them without a change of the topology \
                  come from clients that do not refresh their slot map.",
             )
-            .nodes(sum(NODE, burst_rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
+            .nodes(sum(NODE, rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
             .limit("redirects_per_second")
             .width(6),
         graph("Speed of migrations", BYTE_RATE)
             .about("Bytes that migrations move to other nodes, per second.")
-            .series("moved", burst_rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
+            .series("moved", rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
             .runbooks(&["migration_stalled"]),
         graph("Share done", PERCENT)
             .about("Share of the data in the open slots that has moved, by source and target.")
@@ -302,7 +335,7 @@ pub(super) fn list_exporter() -> Vec<Panel> {
             .series("{{instance}} skipped", rate("instance", "@exporter_polls_overrun_total")),
         graph("Failed queries", RATE)
             .about("Failed queries of nodes per second, by error.")
-            .series("{{error}}", burst_rate("error", "@exporter_ask_errors_total"))
+            .series("{{error}}", rate("error", "@exporter_ask_errors_total"))
             .runbooks(&["node_unreachable", "view_incomplete"]),
         graph("Checks with unknown result", COUNT)
             .about("Checks that are neither firing nor clear in any exporter, because replies are missing.")

@@ -34,10 +34,6 @@ fn count_failovers() -> String {
     format!("sum_over_time({in_a_minute}[$__range:1m]) or 0 * max by (redis_cluster) (@failovers_total)")
 }
 
-fn sum_requests() -> String {
-    sum(CLUSTER, rate("redis_cluster, redis_node", "@node_requests_total"))
-}
-
 fn list_first_screen() -> Vec<Panel> {
     vec![
         tile("Clusters", COUNT)
@@ -84,11 +80,13 @@ fn list_first_screen() -> Vec<Panel> {
 }
 
 fn build_cluster_table() -> Panel {
-    let gossip =
-        max(CLUSTER, sum("redis_cluster, redis_node", rate("redis_cluster, redis_node, type", GOSSIP)));
+    let gossip = max(
+        CLUSTER,
+        sum("redis_cluster, redis_node", present_rate("redis_cluster, redis_node, type", GOSSIP)),
+    );
     table("Clusters, worst first", 8)
         .about(
-            "*Failing*: share of the requests that fail. It is listed first if it is unknown. \
+            "*Failing*: share of the requests that fail, or whether they are delayed or at risk. \
              *Uncovered*, *Conflicts*: slots. *Lag*, *Fragmentation*, *Gossip*, *Memory*: of the \
              worst node. *Of limit*: its gossip as a share of the limit. *Failovers*: in the time \
              range. *Unknown*: checks without a result. *Last poll*: its age, orange above 120 s.",
@@ -101,7 +99,7 @@ fn build_cluster_table() -> Panel {
             FAILING,
             format!(
                 "{} or {} > 0 or 2 * {KNOWN}",
-                max(CLUSTER, SCOPE.keep_best(FAILING_REQUESTS)),
+                max(CLUSTER, SCOPE.keep_best(FAILING_OR_HARMED)),
                 min(CLUSTER, FAILING_SLOTS)
             ),
         )
@@ -124,11 +122,16 @@ fn build_cluster_table() -> Panel {
         .column("Nodes down", 105, COUNT.warn_from(1.0, "orange"), min(CLUSTER, "@nodes_down"))
         .column("Partitions", 90, COUNT.warn_from(2.0, "orange"), max(CLUSTER, "@partitions"))
         .column("Memory", 80, PERCENT.decimals(0), max(CLUSTER, MEMORY_USAGE))
-        .column("Requests", 100, RATE.decimals(0), sum_requests())
+        .column(
+            "Requests",
+            100,
+            RATE.decimals(0),
+            sum(CLUSTER, present_rate("redis_cluster, redis_node", "@node_requests_total")),
+        )
         .column("Failovers", 90, COUNT, count_failovers())
         .column("Unknown", 85, COUNT, sum(CLUSTER, min("redis_cluster, check", "@check_unknown")))
         .column("Last poll", 85, POLL_AGE, LAST_POLL)
-        .sort_by(&["-Failing", "-Verdict"])
+        .sort_by(&["-Verdict", "-Failing"])
         .runbooks(&[
             "slots_uncovered",
             "split_brain",
@@ -145,8 +148,8 @@ fn build_problem_table() -> Panel {
         "/d/rediscluster-node?var-redis_cluster=${__data.fields.Cluster}&var-redis_node=${__value.raw}";
     start_problem_table("Findings", 9)
         .about(
-            "One row for each check that fires in a cluster (P1, P2, P3). The status page has all \
-             findings.",
+            "One row for each problem of a cluster (P1, P2, P3), without its consequences. The status \
+             page has all findings.",
         )
         .label("Cluster", 130, CLUSTER_LINK, "redis_cluster")
         .label("Problem", 0, PROSE, "headline")
@@ -183,7 +186,7 @@ fn list_load() -> Vec<Panel> {
             .limit("memory_used_ratio")
             .width(6),
         graph("Highest replication lag", BYTES)
-            .about("Of all replicas, by cluster.")
+            .about("Of all replicas, by cluster. The dashboard of a cluster has the limit of each replica.")
             .series(
                 "{{redis_cluster}}",
                 max(
@@ -194,7 +197,6 @@ fn list_load() -> Vec<Panel> {
                     ),
                 ),
             )
-            .limit("replication_lag_bytes")
             .runbooks(&["replication_lag", "replication_lag_critical"])
             .width(6),
         graph("Requests per second", RATE)
@@ -202,7 +204,10 @@ fn list_load() -> Vec<Panel> {
                 "Requests of applications to all nodes of a cluster, without monitoring, logins and \
                  replication.",
             )
-            .series("{{redis_cluster}}", sum_requests())
+            .series(
+                "{{redis_cluster}}",
+                sum(CLUSTER, rate("redis_cluster, redis_node", "@node_requests_total")),
+            )
             .width(6),
         graph("Busy share of the busiest node", PERCENT)
             .about("Share of the time in which the main thread works. At 100 %, requests wait in line.")

@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use super::panel_json::refer_to_data_source;
 use super::queries::{Scope, max};
 
-/// The dashboards find each other by this tag.
 const TAG: &str = "redis-cluster-exporter";
 
 pub(super) fn build_header(scope: Scope) -> Value {
@@ -34,42 +33,51 @@ pub(super) fn build_header(scope: Scope) -> Value {
     })
 }
 
-fn list_annotations(scope: Scope) -> [Value; 3] {
+fn list_annotations(scope: Scope) -> Vec<Value> {
+    let cluster = scope.match_cluster();
     let alerts =
-        format!(r#"max_over_time(ALERTS{{alertstate="firing", {}}}[$__interval])"#, scope.match_cluster());
+        format!(r#"max_over_time(ALERTS{{alertstate="firing",priority="P1",{cluster}}}[$__interval])"#);
     // The difference needs one sample in a step, and `increase` survives a restart of the exporter.
     let events =
         |counter| format!("{counter} > {counter} offset $__interval or increase({counter}[$__interval]) > 0");
-    let all = [
-        ("Alerts", "red", "{{alertname}}", "severity", max("alertname, redis_cluster, severity", alerts)),
+
+    let mut all = vec![
+        ("P1 alerts", "red", "{{alertname}}", "", max("alertname, redis_cluster", alerts)),
         ("Failovers", "purple", "Failover", "", max("redis_cluster", events("@failovers_total"))),
-        (
-            "Topology changes",
-            "blue",
-            "{{kind}}",
-            "kind",
-            max("redis_cluster, kind", events("@topology_changes_total")),
-        ),
     ];
-    all.map(|(name, color, title, tags, query)| {
-        json!({ "name": name, "expr": scope.expand(&query), "datasource": refer_to_data_source(), "enable": true, "hide": false,
-            "iconColor": color, "step": "1m", "tagKeys": tags, "textFormat": "{{redis_cluster}}", "titleFormat": title })
-    })
+    // A reshard would cover the graphs of clusters and nodes that have no part in it.
+    if scope == Scope::Cluster {
+        let changes = max("redis_cluster, kind", events("@topology_changes_total"));
+        all.push(("Topology changes", "blue", "{{kind}}", "kind", changes));
+    }
+
+    let mut annotations = Vec::new();
+    for (name, color, title, tags, query) in all {
+        annotations.push(json!({ "name": name, "expr": scope.expand(&query), "datasource": refer_to_data_source(), "enable": true,
+            "hide": false, "iconColor": color, "step": "1m", "tagKeys": tags, "textFormat": "{{redis_cluster}}", "titleFormat": title }));
+    }
+    annotations
 }
 
 fn list_links(scope: Scope) -> Value {
     let page = if scope == Scope::Fleet { "${exporter}/" } else { "${exporter}/clusters/${redis_cluster}" };
     let status = json!({ "type": "link", "title": "Status page", "icon": "doc", "includeVars": false, "targetBlank": true, "url": page,
         "tooltip": "The exporter's own page: evidence, slot map, who sees whom, commands to run" });
-    if scope != Scope::Fleet {
-        return json!([{ "type": "dashboards", "title": "Redis clusters", "includeVars": true, "keepTime": true, "tags": [TAG] }, status]);
+
+    // The fleet gets no cluster, so that it shows all. It passes none on, because the other dashboards have no "All".
+    let cluster = "&${redis_cluster:queryparam}";
+    match scope {
+        Scope::Fleet => json!([link_to("Cluster", ""), link_to("Node", ""), status]),
+        Scope::Cluster => json!([link_to("Fleet", ""), link_to("Node", cluster), status]),
+        Scope::Node => json!([link_to("Fleet", ""), link_to("Cluster", cluster), status]),
     }
-    // With all variables, Grafana would pass "All" on to a variable that takes one cluster.
-    let [cluster, node] = ["Cluster", "Node"].map(|title| {
-        let url = format!("/d/rediscluster-{}?${{datasource:queryparam}}&${{job:queryparam}}", title.to_lowercase());
-        json!({ "type": "link", "title": title, "icon": "dashboard", "includeVars": false, "keepTime": true, "url": url })
-    });
-    json!([cluster, node, status])
+}
+
+/// A link to another dashboard, with the time range, the data source, the job and these further `variables`.
+fn link_to(title: &str, variables: &str) -> Value {
+    let name = title.to_lowercase();
+    let url = format!("/d/rediscluster-{name}?${{datasource:queryparam}}&${{job:queryparam}}{variables}");
+    json!({ "type": "link", "title": title, "icon": "dashboard", "includeVars": false, "keepTime": true, "url": url })
 }
 
 fn list_variables(scope: Scope) -> Vec<Value> {

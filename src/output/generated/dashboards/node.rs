@@ -85,18 +85,18 @@ fn list_first_screen() -> Vec<Panel> {
             )
             .runbooks(&["slots_uncovered"])
             .width(6),
-        graph("Replication lag", BYTES)
-            .about(
-                "Bytes that this node is behind its primary, or that its replicas are behind it. It is \
-                 unknown during a full sync.",
-            )
-            .series(
-                "{{redis_node}}",
-                agreed_peak(NODE, r#"@node_replication_lag_bytes{redis_node!=""}"#) + OF_NODE_OR_REPLICAS,
-            )
-            .limit("replication_lag_bytes")
-            .runbooks(&["replication_lag", "replication_lag_critical"])
-            .width(6),
+        finish_lag(
+            graph("Replication lag", BYTES)
+                .about(
+                    "Bytes that this node is behind its primary, or that its replicas are behind it. It \
+                     is unknown during a full sync. The orange line is the limit of the replica.",
+                )
+                .series(
+                    "{{redis_node}}",
+                    agreed_peak(NODE, r#"@node_replication_lag_bytes{redis_node!=""}"#) + OF_NODE_OR_REPLICAS,
+                ),
+            min(NODE, r#"@node_replication_lag_limit_bytes{redis_node!=""}"#) + OF_NODE_OR_REPLICAS,
+        ),
         finish_fragmentation(
             graph("Fragmentation in bytes", BYTES)
                 .series("total", peak(ALL, "@node_memory_fragmentation_bytes"))
@@ -109,20 +109,19 @@ fn list_first_screen() -> Vec<Panel> {
     ]
 }
 
-/// Only one finding of each check has a headline. The others show the summary of their check.
 fn build_finding_table() -> Panel {
-    let others =
-        r#"label_replace(0 * @finding{redis_node="$redis_node"}, "headline", "$1", "check", "(.*)")"#;
-    let all = format!(r#"({PROBLEMS}{{redis_node="$redis_node"}} or on (instance, check) {others})"#);
-    let rows = max("check, severity, position, headline", SCOPE.keep_best(&all));
+    let findings = SCOPE.keep_best("@node_finding_start_timestamp_seconds");
+    let rows = min("check, severity, position, headline", findings);
+
     start_problem_table("Findings about this node", 6)
         .about(
             "Current problems of this node, highest priority first (P1, P2, P3). The dashboard of the \
-             cluster has those about its shard or the whole cluster.",
+             cluster has those about the whole cluster.",
         )
         .label("Problem", 0, PROSE, "headline")
-        .column("Since", 115, TIME, format!("1000 * topk by (check) (1, {rows})"))
+        .column("Since", 115, TIME, format!("1000 * bottomk by (check) (1, {rows})"))
         .label("Runbook", 220, RUNBOOK_LINK, "check")
+        .if_empty("No finding about this node is known. The dashboard of the cluster has all problems.")
 }
 
 const ATTRIBUTES: &str = "topk(1, max by (redis_node, redis_shard, node_id, server, version, availability_zone) \

@@ -4,8 +4,6 @@ use super::panel::*;
 use super::queries::*;
 use super::style::*;
 
-const MAIN_THREAD: &str = "max(rate(@node_cpu_user_main_thread_seconds_total[3m]) + rate(@node_cpu_system_main_thread_seconds_total[3m]))";
-
 const CONNECTION_USAGE: &str = "(max(max_over_time(@node_clients_connected[$__rate_interval])) \
     + (max(@node_connected_replicas) or vector(0)) + (max(@node_cluster_connections) or vector(0))) / max(@node_clients_max > 0)";
 
@@ -67,12 +65,12 @@ pub(super) fn list_load() -> Vec<Panel> {
                 "Per second, by error, also to the exporter. MOVED and ASK are redirects. CLUSTERDOWN, \
                  OOM, MISCONF and NOREPLICAS are refused commands.",
             )
-            .series("{{error}}", burst_rate("error", "@node_errors_total"))
+            .series("{{error}}", rate("error", "@node_errors_total"))
             .runbooks(&["redirect_storm", "commands_refused"]),
         graph("New connections", RATE)
             .about("Accepted and rejected connections per second.")
             .series("accepted", rate(ALL, "@node_connections_received_total"))
-            .series("rejected at maxclients", burst_rate(ALL, "@node_connections_rejected_total"))
+            .series("rejected at maxclients", rate(ALL, "@node_connections_rejected_total"))
             .runbooks(&["clients_near_limit"]),
         graph("Network traffic", BYTE_RATE)
             .about("Bytes per second, clients and replication.")
@@ -82,8 +80,8 @@ pub(super) fn list_load() -> Vec<Panel> {
             .series("sent, replication", rate(ALL, "@node_replication_sent_bytes_total")),
         graph("CPU usage", PERCENT)
             .about("CPU seconds per second. The node is saturated when its main thread is near 100 %.")
-            .series("process", max(ALL, CPU))
-            .series("main thread", MAIN_THREAD),
+            .series("process", cpu_rate(ALL, "seconds_total"))
+            .series("main thread", cpu_rate(ALL, "main_thread_seconds_total")),
         graph("Slow log and forks", COUNT)
             .about("Entries in the slow log, and how long the last fork blocked the server (right axis).")
             .series("slow log", peak(ALL, "@node_slowlog_length"))

@@ -5,8 +5,7 @@ use serde_json::{Value, json};
 
 use super::panel::{Column, ColumnSource, Kind, Look, Panel, Query};
 use super::queries::{HALF_MINUTES, Scope};
-use super::style::{map_states, to_number};
-use rce_diagnosis::checks::CHECKS;
+use super::style::to_number;
 
 pub(super) fn refer_to_data_source() -> Value {
     json!({ "type": "prometheus", "uid": "${datasource}" })
@@ -17,7 +16,7 @@ pub(super) fn build_panel(panel: &Panel, scope: Scope) -> Value {
         Kind::Tile => build_tile(panel),
         Kind::Graph => build_graph(panel),
         Kind::Timeline => build_timeline(panel),
-        Kind::Table => build_table(panel, scope),
+        Kind::Table => build_table(panel),
     };
     let links = panel.runbooks.iter().sorted().dedup().map(|code| {
         json!({ "title": format!("Runbook: {code}"), "targetBlank": true, "url": format!("${{exporter}}/runbooks/{code}") })
@@ -166,7 +165,7 @@ fn build_timeline(panel: &Panel) -> Value {
     })
 }
 
-fn build_table(panel: &Panel, scope: Scope) -> Value {
+fn build_table(panel: &Panel) -> Value {
     let has_several = panel.queries.len() > 1;
     let name_values =
         |index| if has_several { format!("Value #{}", name_query(index)) } else { "Value".to_owned() };
@@ -183,10 +182,14 @@ fn build_table(panel: &Panel, scope: Scope) -> Value {
         organized["indexByName"][&field] = position.into();
         organized["renameByName"][&field] = column.title.into();
     }
-    let first = match has_several {
-        true => json!({ "id": "merge", "options": {} }),
-        false => json!({ "id": "sortBy", "options": { "sort": [{ "field": "position" }] } }),
-    };
+
+    let mut transformations =
+        vec![json!({ "id": "sortBy", "options": { "sort": [{ "field": "position" }] } })];
+    if has_several {
+        transformations.push(json!({ "id": "merge", "options": {} }));
+    }
+    transformations.push(json!({ "id": "organize", "options": organized }));
+
     let order = panel
         .order
         .iter()
@@ -195,14 +198,14 @@ fn build_table(panel: &Panel, scope: Scope) -> Value {
         "type": "table",
         "fieldConfig": {
             "defaults": { "color": { "mode": "thresholds" }, "noValue": panel.if_empty, "custom": { "align": "auto", "cellOptions": { "type": "auto" } } },
-            "overrides": Value::from_iter(panel.columns.iter().map(|column| override_column(column, scope))),
+            "overrides": Value::from_iter(panel.columns.iter().map(override_column)),
         },
         "options": { "cellHeight": "sm", "showHeader": true, "sortBy": Value::from_iter(order) },
-        "transformations": [first, { "id": "organize", "options": organized }],
+        "transformations": transformations,
     })
 }
 
-fn override_column(Column { title, width, style, source }: &Column, scope: Scope) -> Value {
+fn override_column(Column { title, width, style, source }: &Column) -> Value {
     let mut options = style.to_options(true);
     options["noValue"] = "-".into();
     if *width > 0 {
@@ -217,9 +220,6 @@ fn override_column(Column { title, width, style, source }: &Column, scope: Scope
         options["custom.inspect"] = true.into();
     } else if matches!(source, ColumnSource::Label(_)) {
         options["custom.filterable"] = true.into();
-    }
-    if style.is_prose && scope == Scope::Node {
-        options["mappings"] = map_states(CHECKS.into_iter().map(|check| (check.code, check.summary, "")));
     }
     build_override("byName", title, &options)
 }

@@ -84,11 +84,14 @@ pub(super) const OF_PRIMARIES: &str = " and on (redis_node) @node_slots_owned > 
 /// Leaves a gap where a counter stands still only because no exporter sees the cluster.
 pub(super) const IF_SEEN: &str = " and on () max_over_time(@view_rank[$__rate_interval]) > 0";
 
-pub(super) const CPU: &str =
-    "rate(@node_cpu_user_seconds_total[3m]) + rate(@node_cpu_system_seconds_total[3m])";
 pub(super) const GOSSIP: &str = r#"@node_bus_messages_sent_total{type!~"publish.*"}"#;
 pub(super) const FAILING_REQUESTS: &str = r#"@impact_commands_ratio{effect="commands_fail"}"#;
 pub(super) const FAILING_SLOTS: &str = r#"@impact_slots_ratio{effect="commands_fail"}"#;
+
+/// The values of the style `FAILING`: the share of failed requests, or a code for harm that this share lacks.
+pub(super) const FAILING_OR_HARMED: &str =
+    r#"(2 + (@uncounted_harm > 0) or ignoring (effect) @impact_commands_ratio{effect="commands_fail"})"#;
+
 pub(super) const MEMORY_USAGE: &str = "@node_memory_used_bytes / (@node_memory_limit_bytes > 0)";
 pub(super) const PEAK_MEMORY_USAGE: &str =
     "max_over_time(@node_memory_used_bytes[$__rate_interval]) / (@node_memory_limit_bytes > 0)";
@@ -144,15 +147,37 @@ fn read_half_minute(extreme: &str, gauge: &str) -> String {
     format!("{extreme}_over_time({gauge}[30s]) or {gauge}")
 }
 
-/// The rate of the last three minutes, which have enough samples at one scrape a minute.
+/// The rate of the last whole minute, for steady values. The subquery has two points with any scrape interval, and has none for a
+/// node that is gone.
 pub(super) fn rate(by: &str, counter: &str) -> String {
-    max(by, format!("rate({counter}[3m])"))
+    max(by, read_last_minute(counter))
 }
 
-/// The rate since the previous point, so that no burst falls between two points. It falls back to [`rate`] if the data source
-/// assumes more scrapes than there are.
+fn read_last_minute(counter: &str) -> String {
+    format!("irate({counter}[2m:1m])")
+}
+
+/// The CPU time of a process or a thread per second. The names of its two counters have this `ending`.
+pub(super) fn cpu_rate(by: &str, ending: &str) -> String {
+    let user = read_last_minute(&format!("@node_cpu_user_{ending}"));
+    let system = read_last_minute(&format!("@node_cpu_system_{ending}"));
+    max(by, format!("{user} + {system}"))
+}
+
+/// The rate since the previous point, so that no burst falls between two points.
 pub(super) fn burst_rate(by: &str, counter: &str) -> String {
-    max(by, format!("rate({counter}[$__rate_interval]) or rate({counter}[3m])"))
+    rate_within("$__rate_interval", by, counter)
+}
+
+/// The rate of the last 60 seconds, for a tile or a table.
+pub(super) fn present_rate(by: &str, counter: &str) -> String {
+    rate_within("1m", by, counter)
+}
+
+/// With slow scrapes, the window has only one sample, and the last two samples give the rate. That needs a series that still
+/// exists: otherwise a dead node would get its last rate back.
+fn rate_within(window: &str, by: &str, counter: &str) -> String {
+    max(by, format!("rate({counter}[{window}]) or irate({counter}[3m]) and {counter}"))
 }
 
 /// The events since the previous point. Each is at one point, also if two exporters count it at different times.
@@ -163,11 +188,9 @@ pub(super) fn count_events(by: &str, counter: &str) -> String {
 
 /// The mean length of the stalls since the previous point.
 pub(super) fn stall_length(by: &str) -> String {
-    format!(
-        "{} / ({} > 0)",
-        burst_rate(by, "@node_stalled_seconds_total"),
-        burst_rate(by, "@node_stalls_total")
-    )
+    let seconds =
+        "rate(@node_stalled_seconds_total[$__rate_interval]) or irate(@node_stalled_seconds_total[3m])";
+    format!("{} / ({} > 0)", max(by, seconds), burst_rate(by, "@node_stalls_total"))
 }
 
 /// The memory of the script engines. Older servers report only that of Lua.

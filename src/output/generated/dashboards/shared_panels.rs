@@ -3,7 +3,8 @@
 use super::panel::*;
 use super::style::*;
 
-pub(super) const PROBLEMS: &str = "@problem_start_timestamp_seconds";
+/// The firing checks that no other one explains. The position of a consequence has a dot.
+pub(super) const PROBLEMS: &str = r#"@problem_start_timestamp_seconds{position!~".*[.].*"}"#;
 
 /// A table of problems, with its first column.
 pub(super) fn start_problem_table(title: &'static str, height: usize) -> Panel {
@@ -11,6 +12,14 @@ pub(super) fn start_problem_table(title: &'static str, height: usize) -> Panel {
         .label("Severity", 95, PRIORITY, "severity")
         .sort_by(&["Severity"])
         .if_empty("No exporter reports a problem. If the tiles above are unknown, problems can go unnoticed.")
+}
+
+/// Draws the limit of each replica that `limits` selects.
+pub(super) fn finish_lag(panel: Panel, limits: String) -> Panel {
+    panel
+        .series_as(Look::Line("orange"), "limit of {{redis_node}}", limits)
+        .runbooks(&["replication_lag", "replication_lag_critical"])
+        .width(6)
 }
 
 pub(super) fn finish_gossip(panel: Panel) -> Panel {

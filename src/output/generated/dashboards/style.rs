@@ -21,11 +21,13 @@ pub(super) struct Style {
     pub(super) limits: &'static [&'static str],
     states: &'static [State],
     link: &'static str,
-    /// Whether it is a long text. On the dashboard of a node, the code of a check stands for its summary there.
+    /// Whether it is a long text.
     pub(super) is_prose: bool,
 }
 
 pub(super) const COUNT: Style = Style::new("none").decimals(0);
+/// A large count, with separators between the thousands.
+pub(super) const TOTAL: Style = Style::new("locale");
 pub(super) const RATIO: Style = Style::new("none").decimals(2);
 pub(super) const PERCENT: Style = Style::new("percentunit");
 pub(super) const SECONDS: Style = Style::new("s");
@@ -36,16 +38,21 @@ pub(super) const RATE: Style = Style::new("ops");
 pub(super) const MESSAGE_RATE: Style = Style::new("mps");
 pub(super) const TEXT: Style = Style::new("string");
 pub(super) const PROSE: Style = Style { is_prose: true, ..TEXT };
-pub(super) const TIME: Style = Style::new("time:MMM D, HH:mm").states(&[("0", "-", "")]);
+pub(super) const TIME: Style = Style::new("time:MMM D, HH:mm");
 pub(super) const POLL_AGE: Style = SECONDS.decimals(0).warn_from(120.0, "orange");
-/// A share of requests. 2 stands for an unknown share, so that it sorts above all others.
-pub(super) const FAILING: Style =
-    PERCENT.warn_from(0.0, "red").states(&[("0", "0%", "green"), ("2", "unknown", "purple")]);
+/// A share of requests. 2 stands for an unknown share, and higher values are `rediscluster_uncounted_harm` plus 2.
+pub(super) const FAILING: Style = PERCENT.warn_from(0.0, "red").states(&[
+    ("0", "0%", "green"),
+    ("2", "unknown", "purple"),
+    ("3", "delayed", "orange"),
+    ("4", "at risk", "orange"),
+]);
 pub(super) const LAG: Style = BYTES.limits(&["replication_lag_bytes"]);
 pub(super) const RESPONSE_TIME: Style = SECONDS.limits(&["node_response_seconds"]);
 pub(super) const YES_OR_NO: Style =
     COUNT.states(&[("0", "no", "orange"), ("1", "yes", "green"), ("2", "unknown", "purple")]);
-pub(super) const CLUSTER_STATE: Style = COUNT.states(&[("0", "fail", "red"), ("1", "ok", "green")]);
+/// "ok" is not green, because both sides of a split brain report it.
+pub(super) const CLUSTER_STATE: Style = COUNT.states(&[("0", "fail", "red"), ("1", "ok", "transparent")]);
 pub(super) const FRAGMENTATION_RATIO: Style =
     RATIO.limits(&["fragmentation_elevated_ratio", "fragmentation_ratio"]).states(&[("0", "low", "")]);
 pub(super) const PRIORITY: Style =
@@ -139,7 +146,7 @@ pub(super) fn to_number(value: f64) -> Value {
     if value.fract() == 0.0 { (value as i64).into() } else { value.into() }
 }
 
-pub(super) fn map_states(states: impl Iterator<Item = State>) -> Value {
+fn map_states(states: impl Iterator<Item = State>) -> Value {
     let mut options = Map::new();
     for (index, (value, text, color)) in states.enumerate() {
         let mut shown = json!({ "index": index, "text": text });

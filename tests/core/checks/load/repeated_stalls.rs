@@ -43,6 +43,17 @@ fn fifth_stall_is_a_finding_that_ends_with_the_stalls() {
 }
 
 #[test]
+fn stall_counts_as_harm_for_a_minute() {
+    let read_harm =
+        |checked: CheckedPoll| samples(&Arc::new(checked.0)).value("rediscluster_uncounted_harm", &[]);
+    let mut workload = Workload::new();
+
+    assert_eq!(read_harm(repeat(&mut workload, &USUAL, &FREEZE, 1)), 1.0);
+    assert_eq!(read_harm(workload.poll(&USUAL, 10)), 1.0);
+    assert_eq!(read_harm(workload.poll(&USUAL, 3)), 0.0);
+}
+
+#[test]
 fn work_of_the_server_is_blamed_before_the_host() {
     let expiry = [Counter("expire_cycle_cpu_milliseconds", 160.0), Counter("expired_keys", 900.0)];
     let cases: [(&[Work], &str, &str); 6] = [

@@ -1,0 +1,154 @@
+//! The findings of each node, for the dashboards. A finding about several nodes, such as a split brain, is listed for each of them.
+
+use std::collections::BTreeMap;
+use std::iter::zip;
+use std::sync::Arc;
+
+use super::open_problems::NEW_FOR;
+use super::text::{MAX_AGE, MIN_TIME};
+use super::text_format::Parts;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::advice::Causes;
+use rce_diagnosis::checks::CheckResult;
+
+/// The most rows with a headline of their own, which makes a new series whenever it changes. Beyond them, a node has only its most
+/// urgent finding, with the summary of the check.
+const MAX_HEADLINES: usize = 200;
+
+/// A check that fires for a node.
+#[derive(Clone, Debug)]
+pub struct NodeFinding {
+    pub node: Arc<str>,
+    pub check: &'static str,
+    pub severity: Severity,
+    /// 1 for the most urgent finding of the node.
+    pub position: usize,
+    pub since: MonotonicTime,
+    pub headline: Arc<str>,
+}
+
+/// The recent headlines, by check and node. They change as rarely as the texts of the problems.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NodeFindings(BTreeMap<(&'static str, Arc<str>), Headline>);
+
+#[derive(Clone, Debug)]
+struct Headline {
+    text: Arc<str>,
+    parts: Parts,
+    written_at: MonotonicTime,
+    compared_at: MonotonicTime,
+}
+
+#[derive(Clone, Copy)]
+struct OpenFinding<'a> {
+    result: &'a CheckResult,
+    finding: &'a Finding,
+    since: MonotonicTime,
+}
+
+impl OpenFinding<'_> {
+    /// Whether a node needs no row for it next to `other`. A check with a lower limit has the same headline.
+    fn is_covered_by(&self, other: &Self) -> bool {
+        self.result.check.is(other.result.check) || self.finding.headline == other.finding.headline
+    }
+}
+
+impl NodeFindings {
+    /// Returns one row for each node and each check that fires for it.
+    pub(crate) fn update(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<NodeFinding> {
+        let mut rows = Vec::new();
+        let mut listed_by_node: BTreeMap<&str, Vec<OpenFinding<'_>>> = BTreeMap::new();
+
+        for open in list_by_urgency(results, view) {
+            let check = open.result.check;
+            for node in list_nodes(open.finding, view) {
+                let listed = listed_by_node.entry(&node.label).or_default();
+                let is_full = rows.len() >= MAX_HEADLINES;
+                if (is_full && !listed.is_empty()) || listed.iter().any(|other| open.is_covered_by(other)) {
+                    continue;
+                }
+                listed.push(open);
+
+                let headline =
+                    if is_full { check.summary.into() } else { self.renew(&open, node, view.polled_at) };
+                rows.push(NodeFinding {
+                    node: Arc::clone(&node.label),
+                    check: check.code,
+                    severity: open.result.severity,
+                    position: listed.len(),
+                    since: open.since,
+                    headline,
+                });
+            }
+        }
+
+        self.0.retain(|_, headline| view.polled_at.duration_since(headline.compared_at) < MIN_TIME);
+        rows
+    }
+
+    fn renew(&mut self, open: &OpenFinding<'_>, node: &Member, now: MonotonicTime) -> Arc<str> {
+        let key = (open.result.check.code, Arc::clone(&node.label));
+        if let Some(known) = self.0.get(&key)
+            && now.duration_since(known.compared_at) < MIN_TIME
+        {
+            return Arc::clone(&known.text);
+        }
+
+        let parts = Parts::new(&open.finding.headline, "", &[]);
+        let is_settled = open.result.severity != Severity::P1 && now.duration_since(open.since) >= NEW_FOR;
+        if let Some(known) = self.0.get_mut(&key)
+            && is_settled
+            && now.duration_since(known.written_at) < MAX_AGE
+            && known.parts.is_like(&parts)
+        {
+            known.compared_at = now;
+            return Arc::clone(&known.text);
+        }
+
+        let text = Arc::from(parts.to_message().headline.as_str());
+        self.0.insert(key, Headline { text: Arc::clone(&text), parts, written_at: now, compared_at: now });
+        text
+    }
+}
+
+/// All findings by priority. Within a priority, causes come before consequences.
+fn list_by_urgency<'a>(results: &'a [CheckResult], view: &'a ClusterView) -> Vec<OpenFinding<'a>> {
+    let mut all = Vec::new();
+    for result in results {
+        for (finding, since) in zip(result.state.findings(), &result.since) {
+            all.push(OpenFinding { result, finding, since: *since });
+        }
+    }
+
+    let causes = Causes::new(results, view);
+    all.sort_by_cached_key(|open| {
+        let is_consequence = causes.find_explanation(open.result, open.finding).is_some();
+        (open.result.severity, is_consequence, open.result.rank())
+    });
+    all
+}
+
+/// The nodes that a finding names, or else those of its shard. The carrier of a group also has the nodes of the group.
+fn list_nodes<'a>(finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
+    let mut nodes = Vec::from_iter(finding.list_members(view));
+    if let Some(shard) = finding.subject.shard_in(view) {
+        let members = view.members.iter();
+        if finding.subject.nodes.is_empty() {
+            nodes.extend(members.filter(|node| *node.shard == *shard));
+        } else if finding.subject.slots.is_some() {
+            // The finding about a dead shard names only the owner of its slots.
+            nodes.extend(members.filter(|node| !node.is_up() && *node.shard == *shard));
+        }
+    }
+
+    if let Some(group) = &finding.group
+        && finding.carries_group
+    {
+        nodes.extend(group.nodes.iter().filter_map(|id| view.member(*id)));
+    }
+
+    nodes.retain(|node| node.owns_label);
+    nodes
+}
