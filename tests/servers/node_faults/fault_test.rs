@@ -178,7 +178,11 @@ impl FaultTest {
         let has_majority =
             samples.value("rediscluster_check_unknown", &[("check", "slots_uncovered")]) == 0.0;
         let is_expected = |name: &str| match has_majority {
-            true => !name.starts_with("rediscluster_impact_") && !name.ends_with("_survived"),
+            true => {
+                !name.starts_with("rediscluster_impact_")
+                    && name != "rediscluster_uncounted_harm"
+                    && !name.ends_with("_survived")
+            }
             false => name.ends_with("_total") || name.starts_with("rediscluster_check_"),
         };
         let gone =
@@ -308,7 +312,12 @@ pub(super) fn reachable(samples: &Samples) -> f64 {
 /// is only sent to a few nodes per poll.
 fn series(samples: &Samples, small: bool) -> Series {
     // Whether an alert is due depends on how long its problem has lasted. The texts of problems change with the time, too.
-    let others = ["rediscluster_exporter_", "rediscluster_alert", "rediscluster_problem_"];
+    let others = [
+        "rediscluster_exporter_",
+        "rediscluster_alert",
+        "rediscluster_problem_",
+        "rediscluster_node_finding_",
+    ];
     let tells = |name: &str| {
         name.starts_with("rediscluster_") && !others.iter().any(|prefix| name.starts_with(prefix))
     };

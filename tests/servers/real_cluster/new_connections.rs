@@ -24,16 +24,14 @@ fn list_situations(report: &str, check: &str) -> Vec<(String, String)> {
     findings.map(|finding| (text(&finding["subject"]["nodes"][0]), text(&finding["situation"]))).collect()
 }
 
-/// Waits until the findings of a check are these.
+/// Waits until the findings of a check are these, in any order.
 fn await_findings(exporter: &Exporter, check: &str, expected: &[(&str, &str)]) {
     let mut report = String::new();
     for _ in 0..HANGS.as_secs() * 4 {
         report = exporter.get("/api/v1/clusters", "").expect("a response").body;
-        if list_situations(&report, check)
-            .iter()
-            .map(|(node, name)| (&**node, &**name))
-            .eq(expected.iter().copied())
-        {
+        let found = list_situations(&report, check);
+        let is_found = |(node, name): &(&str, &str)| found.iter().any(|it| it.0 == *node && it.1 == *name);
+        if found.len() == expected.len() && expected.iter().all(is_found) {
             return;
         }
         std::thread::sleep(Duration::from_millis(250));
