@@ -33,17 +33,31 @@ async fn main() {
 
 async fn notified(State(told): State<Told>, body: Bytes) -> StatusCode {
     let Ok(notification) = serde_json::from_slice::<Value>(&body) else { return StatusCode::BAD_REQUEST };
+
     let mut told = told.lock().expect("no panic while it is held");
+    let mut new = Vec::new();
+    let mut resolved = Vec::new();
     for alert in notification["alerts"].as_array().into_iter().flatten() {
-        let firing = alert["status"] == "firing";
-        if told.insert(alert["fingerprint"].to_string(), firing).unwrap_or(false) != firing {
-            print(alert, firing);
+        let is_firing = alert["status"] == "firing";
+        let was_firing = told.insert(alert["fingerprint"].to_string(), is_firing).unwrap_or(false);
+        if is_firing && !was_firing {
+            new.push(alert);
+        } else if was_firing && !is_firing {
+            resolved.push(alert);
         }
     }
+
+    print(&new, true);
+    print(&resolved, false);
     StatusCode::OK
 }
 
-fn print(alert: &Value, firing: bool) {
+/// Prints the worst of these alerts, and how many more there are.
+fn print(alerts: &[&Value], firing: bool) {
+    let worst = alerts.iter().find(|alert| alert["annotations"]["worst"] == "true");
+    let Some(alert) = worst.or(alerts.first()) else { return };
+    let more = if alerts.len() > 1 { format!(" (and {} more)", alerts.len() - 1) } else { String::new() };
+
     let text = |kind: &str, name: &str| alert[kind][name].as_str().unwrap_or_default().to_owned();
     let (priority, name) = (text("labels", "priority"), text("labels", "alertname"));
     let verb = match (firing, &*priority) {
@@ -63,7 +77,7 @@ fn print(alert: &Value, firing: bool) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()) % 86400;
     let (hour, minute, second) = (now / 3600, now / 60 % 60, now % 60);
     let summary = text("annotations", "summary");
-    println!("{line}{hour:02}:{minute:02}:{second:02} UTC  {verb}: {priority} {name}: {summary}{end}");
+    println!("{line}{hour:02}:{minute:02}:{second:02} UTC  {verb}: {priority} {name}: {summary}{more}{end}");
     if firing {
         println!("    {}", text("annotations", "description"));
         println!("    {}", text("annotations", "runbook_url"));

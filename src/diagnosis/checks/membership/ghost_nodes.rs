@@ -14,6 +14,7 @@ use std::net::IpAddr;
 
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
+use rce_cluster::model::cluster_nodes::NodeRow;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "ghost_nodes",
@@ -31,7 +32,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let members = context.view.members.iter();
     let ghosts = members
         .filter_map(|member| Some(build_ghost_finding(context, member, ghost_reason(context, member)?)));
-    let handshakes = context.view.members.iter().filter_map(find_open_handshakes);
+    let handshakes =
+        context.view.members.iter().filter_map(|member| find_open_handshakes(context.view, member));
     CheckState::from_findings(ghosts.chain(handshakes))
 }
 
@@ -133,8 +135,15 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
     Some(("may_return", why))
 }
 
-fn find_open_handshakes(member: &Member) -> Option<Finding> {
-    let rows = member.cluster_nodes()?.table.rows.iter().filter(|row| row.handshake);
+/// Whether a member replies at the address of a row. `CLUSTER MEET` with such an address opens a handshake that ends in a moment.
+fn has_live_address(view: &ClusterView, row: &NodeRow) -> bool {
+    row.address.is_some()
+        && view.members.iter().any(|node| node.is_up() && node.announced_address == row.address)
+}
+
+fn find_open_handshakes(view: &ClusterView, member: &Member) -> Option<Finding> {
+    let rows = member.cluster_nodes()?.table.rows.iter();
+    let rows = rows.filter(|row| row.handshake && !has_live_address(view, row));
     let addresses = rows.map(|row| row.address.as_ref().map_or(row.id.to_string(), ToString::to_string));
     let addresses = addresses.sorted().collect_vec();
     if addresses.is_empty() {

@@ -4,7 +4,7 @@
 //! With N nodes and a node timeout of T seconds, a node sends at most 2·(1 + 2(N−1)/T) messages per second; a healthy
 //! cluster sends 0.4 to 0.8 of that. Messages that applications publish do not count for these limits. Rates cover the last minute,
 //! since an election or a MEET causes a short burst. Nodes in a reshard are not evaluated: each moved slot is announced to all
-//! peers.
+//! peers. The pings to a failed peer do not count, because that peer has a finding of its own.
 
 mod causes;
 mod publish;
@@ -15,6 +15,7 @@ use publish::{PublishLoad, describe_cure};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::formats::{format_byte_rate, format_number};
 use rce_cluster::model::node_snapshot::ClusterInfo;
+use rce_trackers::bus_counters::BusCounter;
 use rce_trackers::counter_rates::Counter;
 
 pub(in crate::checks) use publish::note_publish_load;
@@ -71,11 +72,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let (nodes, timeout) = (context.view.members.len(), context.node_timeout());
     let bound = context.view.max_bus_message_rate(timeout);
     let limit = compute_gossip_limit(limits, bound);
-    let excuse = (rate > limit).then(|| find_excuse(context, node, rate)).flatten();
+    let is_high = rate > limit && rate - measure_pings_to_failed_peers(context, node, rate) > limit;
+    let excuse = is_high.then(|| find_excuse(context, node, rate)).flatten();
     let publish = PublishLoad::measure(context, node);
     let too_much = publish.filter(|load| load.bytes > limits.publish_bytes_per_second as f64);
     let critical = rate > limits.gossip_messages_critical_per_second;
-    let finding = if rate > limit && excuse.is_none() {
+    let finding = if is_high && excuse.is_none() {
         let cause = causes::find_cause(context, node, rate, bound);
         let level = if critical { " (critical)" } else { "" };
         let headline = format!("{node} sends {rate:.1} bus messages/s, more than {limit:.1}/s{level}.");
@@ -109,6 +111,20 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("publish_bytes_per_second", publish.map(|load| Bytes(load.bytes as u64)))
         .with_optional_evidence("unrest", topology_changes.map(PerSecond))
         .into()
+}
+
+/// The pings per second that a node has sent to failed peers in the last minute. If a proxy accepts the connections of such a peer,
+/// the node connects and pings ten times a second. `rate` are all its messages per second.
+fn measure_pings_to_failed_peers(context: &Context<'_>, node: Node<'_>, rate: f64) -> f64 {
+    let Some(rates) = context.history.counter_rates.get(node.index) else { return 0.0 };
+    let unanswered = (rates.bus.get(BusCounter::Pings) - rates.bus.get(BusCounter::ReceivedPongs)).max(0.0);
+
+    let has_failed_peer = context.view.members.iter().any(|peer| peer.flagged_by > 0 || !peer.is_up());
+    // The rate stays high for a minute after the peer has returned.
+    let has_ended = measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent)
+        != Fluctuation::OngoingRate;
+
+    if has_failed_peer || has_ended { unanswered } else { 0.0 }
 }
 
 /// Why a rate above the limit may be harmless.

@@ -147,3 +147,15 @@ fn unknown_kind_of_message_is_not_blamed_on_connections() {
     let checked = poll_sending(&healthy(), &[("future_sent", 50)]);
     assert_cause(&checked, "a kind that the exporter does not know", "unknown_messages");
 }
+
+#[test]
+fn pings_to_a_failed_peer_behind_a_proxy_are_no_second_problem() {
+    let unanswered = [("ping_sent", 21), ("pong_received", 1)];
+    let dead_shard = healthy().kill("m2").kill("r2");
+    assert!(poll_sending(&dead_shard, &unanswered).is_clear(CODE));
+    assert!(poll_sending(&healthy().split(&["r2"]), &unanswered).is_clear(CODE));
+
+    let with_module =
+        poll_sending(&dead_shard, &[("ping_sent", 21), ("pong_received", 1), ("module_sent", 50)]);
+    assert_eq!(with_module.finding(CODE).situation, "module_messages");
+}
