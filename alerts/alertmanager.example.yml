@@ -33,6 +33,9 @@ route:
         - matchers: [alertname="RedisClusterCommandsRefused", related_check=""]
         - matchers: [alertname=~"RedisClusterCommandsRefused|RedisClusterMemoryExhaustion"]
           group_by: [redis_cluster, redis_environment, cluster]
+        # A problem that grows beyond its second limit stays one incident.
+        - matchers: [alertname=~"RedisClusterReplicationLag|RedisClusterReplicationLagCritical"]
+          group_by: [redis_cluster, redis_environment, cluster]
     - matchers: [priority="P2"]
       receiver: within-the-hour
       # In a group with other alerts, Alertmanager would send the end of an alert that it has inhibited or silenced.
@@ -50,6 +53,9 @@ route:
         # With the label related_check, these two alerts report one problem, and so open one incident.
         - matchers: [alertname="RedisClusterCommandsRefused", related_check=""]
         - matchers: [alertname=~"RedisClusterCommandsRefused|RedisClusterMemoryExhaustion"]
+          group_by: [redis_cluster, redis_environment, cluster]
+        # A problem that grows beyond its second limit stays one incident.
+        - matchers: [alertname=~"RedisClusterReplicationLag|RedisClusterReplicationLagCritical"]
           group_by: [redis_cluster, redis_environment, cluster]
     - matchers: [priority="P3"]
       receiver: ticket
@@ -273,10 +279,7 @@ inhibit_rules:
   - source_matchers: [alertname="RedisClusterRequestsFailing", priority!="P3"]
     target_matchers: [alertname=~"RedisClusterRedirectStorm", redis_shard="", priority!="P1"]
     equal: [redis_cluster, redis_environment, cluster]
-  # An exporter that is cut off from a cluster has an incomplete view of it.
+  # An exporter that is cut off from a cluster has an incomplete view of it, for just as long.
   - source_matchers: [alertname="RedisClusterExportersDisagree"]
     target_matchers: [alertname="RedisClusterViewIncomplete", priority!="P1"]
     equal: [redis_cluster, redis_environment, cluster]
-  - source_matchers: [alertname=~"RedisClusterMemoryExhaustion|RedisClusterFullWithinHours", priority!="P3"]
-    target_matchers: [alertname="RedisClusterMemoryFullSoon", priority!="P1"]
-    equal: [redis_cluster, redis_shard, redis_environment, cluster]

@@ -208,7 +208,7 @@ groups:
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
       - alert: RedisClusterMemoryFullSoon
         # The trend of the last hour, and that of its last quarter, so that a load that has ended does not count. The subqueries go on
-        # through failed scrapes and with another exporter. With the label redis_shard, only a full node of that shard inhibits this alert.
+        # through failed scrapes and with another exporter. It does not begin while the exporter's own alert tells the same.
         expr: |
           (predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[1h:1m], 4 * 3600)
               / last_over_time(max by (redis_cluster, redis_node) (rediscluster_node_memory_limit_bytes)[5m:1m]) > 1
@@ -219,6 +219,8 @@ groups:
           * on (redis_cluster, redis_node) group_right () group by (redis_cluster, redis_node, redis_shard) (last_over_time(rediscluster_node_info[5m]))
           * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
             last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_info) ^ 0
+          unless on (redis_cluster, redis_shard) (ALERTS{check=~"memory_exhaustion|full_within_hours",priority!="P3"}
+            unless on (redis_cluster, redis_shard) ALERTS{alertname="RedisClusterMemoryFullSoon",alertstate="firing"})
         for: 15m
         labels:
           priority: P2

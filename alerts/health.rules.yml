@@ -5,11 +5,17 @@
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# An alert fires if it is due for any exporter (first line), or if it was due when the exporters last decided (second line).
-# So it survives failed scrapes and restarts. Three alerts need more, and have a comment on that.
+# The lines of an expression:
+#
+#   1. The alert fires if it is due for any exporter,
+#   2. or if it was due when that exporter last decided. So it survives failed scrapes and restarts.
+#   3. For causes and their symptoms: a decision that is no longer reported ends with any 0 of the check. A P1 waits for a minute.
+#   4. For symptoms: the alert does not expire while a cause fires, because Alertmanager would drop its end.
+#
+# Five alerts need more, and have a comment on that.
 #
 # Causes stand before their symptoms, because vmalert sends alerts in the order of the file.
-# One alert defines the annotations that all share. They copy the exporter's own text from rediscluster_alert_text.
+# Two alerts define the annotations that the others share. They copy the exporter's own text from rediscluster_alert_text.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
 groups:
   - name: redis-cluster-p1
@@ -88,12 +94,79 @@ groups:
       # Hold: 30s, unless checks.slots_uncovered.hold is set.
       # Metrics: rediscluster_slots_uncovered.
       - alert: RedisClusterSlotsUncovered
+        # An exporter that has never seen a shard alive names it by an alias. The join restores the name that other exporters use.
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_uncovered"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_uncovered"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (label_replace(last_over_time(rediscluster_alert{check="slots_uncovered"}[40s])
+            or last_over_time((1*rediscluster_alert{check="slots_uncovered"} or 0*last_over_time(rediscluster_alert{check="slots_uncovered"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="slots_uncovered"} == 0 and rediscluster_alert{check="slots_uncovered"} offset 1m))[10m:15s]), "alias", "$1", "redis_shard", "(.*)")
+            * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[6h])
+              or label_replace(last_over_time(rediscluster_alert{check="slots_uncovered"}[15m]), "alias", "$1", "redis_shard", "(.*)")) ^ 0
+            or ALERTS{check="slots_uncovered"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="slots_uncovered"} == 0) == 1
         labels: { check: slots_uncovered }
         annotations:
           summary: "Uncovered slots: no live node serves them, and commands on their keys fail."
+          <<: &with_alias
+            headline: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+              | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[6h]), "redis_shard", "$1", "alias", "(.*)")`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `headline` }}{{ end }}
+            finding: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+              | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[6h]), "redis_shard", "$1", "alias", "(.*)")`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `finding` }}{{ end }}
+            first_step: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+              | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[6h]), "redis_shard", "$1", "alias", "(.*)")`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `first_step` }}{{ end }}
+            worst: >-
+              {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+              | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[6h]), "redis_shard", "$1", "alias", "(.*)")`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}{{ first . | label `worst` }}{{ end }}
+            # The part after `or` is for a ruler with query_offset. Exporters before 0.9 remove their last text when the alert ends.
+            description: >-
+              {{ $labels.redis_cluster }}{{ with printf `redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)
+              | printf `rediscluster_alert_text{%[1]s} or on () last_over_time(rediscluster_alert_text{%[1]s}[2m])
+              and on () max(rediscluster_alert{%[1]s}) == 0`
+              | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[6h]), "redis_shard", "$1", "alias", "(.*)")`
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``) | query }}:
+              {{ first . | label `text` }}{{ first . | label `more_steps` }}
+              {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
+              First: open the status page of the exporter, which has the steps for this case.{{ end }}
+            runbook_url: >-
+              {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
+              or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
+              {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/{{ $labels.check }}
+            status_url: >-
+              {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
+              or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
+              {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
+              {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
+
+      # Condition: rediscluster_check_firing{check="split_brain"} is 1, and rediscluster_slots_contested counts the slots that have
+      # two primaries. The primary with the higher configuration epoch is the winner: it will keep the slots. The other primary is
+      # the loser.
+      # The alert also fires if two servers have the same node id: see membership_disagrees.
+      # Default limits: split_brain_polls 2.
+      # Hold: 10s, unless checks.split_brain.hold is set.
+      # Metrics: rediscluster_slots_contested.
+      - alert: RedisClusterSplitBrain
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="split_brain"}[40s])
+            or last_over_time((1*rediscluster_alert{check="split_brain"} or 0*last_over_time(rediscluster_alert{check="split_brain"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="split_brain"} == 0 and rediscluster_alert{check="split_brain"} offset 1m))[10m:15s])) == 1
+        labels: { check: split_brain }
+        annotations:
+          summary: "Split brain: two primaries claim the same slots, and the writes to one will be lost."
           <<: &shared
             headline: >-
               {{ with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
@@ -126,20 +199,6 @@ groups:
               {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
               {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
 
-      # Condition: rediscluster_check_firing{check="split_brain"} is 1, and rediscluster_slots_contested counts the slots that have
-      # two primaries. The primary with the higher configuration epoch is the winner: it will keep the slots. The other primary is
-      # the loser.
-      # The alert also fires if two servers have the same node id: see membership_disagrees.
-      # Default limits: split_brain_polls 2.
-      # Hold: 10s, unless checks.split_brain.hold is set.
-      # Metrics: rediscluster_slots_contested.
-      - alert: RedisClusterSplitBrain
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="split_brain"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="split_brain"})[10m:15s])) == 1
-        labels: { check: split_brain }
-        annotations: { summary: "Split brain: two primaries claim the same slots, and the writes to one will be lost.", <<: *shared }
-
       # Condition: rediscluster_check_firing{check="quorum_lost"} is 1, because rediscluster_voting_primaries_reachable is below
       # rediscluster_quorum_size. Voting primaries are the primaries that own slots. A failover needs the votes of a majority of
       # them, which is called the quorum.
@@ -149,7 +208,9 @@ groups:
       - alert: RedisClusterQuorumLost
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="quorum_lost"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="quorum_lost"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="quorum_lost"} or 0*last_over_time(rediscluster_alert{check="quorum_lost"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="quorum_lost"} == 0 and rediscluster_alert{check="quorum_lost"} offset 1m))[10m:15s])
+            or ALERTS{check="quorum_lost"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="quorum_lost"} == 0) == 1
         labels: { check: quorum_lost }
         annotations: { summary: "Quorum lost: too few voting primaries reach each other, so no failover can happen.", <<: *shared }
 
@@ -163,7 +224,9 @@ groups:
       - alert: RedisClusterFailoverStalled
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_stalled"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_stalled"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="failover_stalled"} or 0*last_over_time(rediscluster_alert{check="failover_stalled"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="failover_stalled"} == 0 and rediscluster_alert{check="failover_stalled"} offset 1m))[10m:15s])
+            or ALERTS{check="failover_stalled"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|quorum_lost"} unless on (redis_cluster) rediscluster_alert{check="failover_stalled"} == 0) == 1
         labels: { check: failover_stalled }
         annotations: { summary: "Failover stalled: a primary has failed, and no replica took over its slots.", <<: *shared }
 
@@ -175,7 +238,8 @@ groups:
       - alert: RedisClusterAddressLost
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="address_lost"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="address_lost"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="address_lost"} or 0*last_over_time(rediscluster_alert{check="address_lost"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="address_lost"} == 0 and rediscluster_alert{check="address_lost"} offset 1m))[10m:15s])) == 1
         labels: { check: address_lost }
         annotations: { summary: "Address lost: nodes redirect clients to a wrong address for a live primary, so commands fail.", <<: *shared }
 
@@ -192,10 +256,13 @@ groups:
         # The label related_check lets Alertmanager send one page for this alert and that of memory_exhaustion in the same shard.
         expr: |
           (max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="commands_refused"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="commands_refused"})[10m:15s])) == 1)
+            or last_over_time((1*rediscluster_alert{check="commands_refused"} or 0*last_over_time(rediscluster_alert{check="commands_refused"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="commands_refused"} == 0 and rediscluster_alert{check="commands_refused"} offset 1m))[10m:15s])
+            or ALERTS{check="commands_refused"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|split_brain|quorum_lost|address_lost|partitioned"} unless on (redis_cluster) rediscluster_alert{check="commands_refused"} == 0) == 1)
           * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
             label_replace(last_over_time(rediscluster_finding{check="memory_exhaustion",redis_shard!=""}[15m]), "related_check", "$1", "check", "(.*)")
-            or on (redis_cluster, redis_shard) last_over_time(rediscluster_alert{check="commands_refused"}[10m]))
+            or ALERTS{check="commands_refused",related_check="memory_exhaustion"}
+            or on (redis_cluster, redis_shard) (last_over_time(rediscluster_alert{check="commands_refused"}[10m]) or ALERTS{check="commands_refused"}))
         labels: { check: commands_refused }
         annotations: { summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.", <<: *shared }
 
@@ -209,7 +276,8 @@ groups:
       - alert: RedisClusterMemoryExhaustion
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_exhaustion"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_exhaustion"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="memory_exhaustion"} or 0*last_over_time(rediscluster_alert{check="memory_exhaustion"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="memory_exhaustion"} == 0 and rediscluster_alert{check="memory_exhaustion"} offset 1m))[10m:15s])) == 1
         labels: { check: memory_exhaustion }
         annotations: { summary: "Memory almost full: a node will soon refuse writes or be killed.", <<: *shared }
 
@@ -221,7 +289,8 @@ groups:
       - alert: RedisClusterClustersMerged
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clusters_merged"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clusters_merged"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="clusters_merged"} or 0*last_over_time(rediscluster_alert{check="clusters_merged"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="clusters_merged"} == 0 and rediscluster_alert{check="clusters_merged"} offset 1m))[10m:15s])) == 1
         labels: { check: clusters_merged }
         annotations: { summary: "Clusters merged: two clusters share nodes and may overwrite each other's data.", <<: *shared }
 
@@ -234,7 +303,8 @@ groups:
       - alert: RedisClusterConnectionsRefused
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="connections_refused"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="connections_refused"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="connections_refused"} or 0*last_over_time(rediscluster_alert{check="connections_refused"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="connections_refused"} == 0 and rediscluster_alert{check="connections_refused"} offset 1m))[10m:15s])) == 1
         labels: { check: connections_refused }
         annotations: { summary: "New clients refused: a primary takes no new connections, and serves only those that are open.", <<: *shared }
 
@@ -263,7 +333,8 @@ groups:
       - alert: RedisClusterShardOverloaded
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="shard_overloaded"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="shard_overloaded"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="shard_overloaded"} or 0*last_over_time(rediscluster_alert{check="shard_overloaded"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="shard_overloaded"} == 0 and rediscluster_alert{check="shard_overloaded"} offset 1m))[10m:15s])) == 1
         labels: { check: shard_overloaded }
         annotations: { summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.", <<: *shared }
 
@@ -276,11 +347,27 @@ groups:
       - alert: RedisClusterSlotsFlapping
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_flapping"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_flapping"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="slots_flapping"} or 0*last_over_time(rediscluster_alert{check="slots_flapping"}[10m])
+              and on (redis_cluster) (rediscluster_alert{check="slots_flapping"} == 0 and rediscluster_alert{check="slots_flapping"} offset 1m))[10m:15s])
+            or ALERTS{check="slots_flapping"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="slots_flapping"} == 0) == 1
         labels: { check: slots_flapping }
         annotations: { summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.", <<: *shared }
   - name: redis-cluster-p2
     rules:
+
+      # Condition: rediscluster_check_firing{check="partitioned"} is 1, and rediscluster_partitions is above 1. The nodes form
+      # groups that flag each other as PFAIL or FAIL. The exporter itself reaches all of these groups.
+      # Default limits: none to configure.
+      # Hold: 1m, unless checks.partitioned.hold is set.
+      # Metrics: rediscluster_partitions.
+      - alert: RedisClusterPartitioned
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="partitioned"}[40s])
+            or last_over_time((1*rediscluster_alert{check="partitioned"} or 0*last_over_time(rediscluster_alert{check="partitioned"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="partitioned"} == 0)[10m:15s])
+            or ALERTS{check="partitioned"} and on (redis_cluster) ALERTS{check=~"split_brain|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="partitioned"} == 0) == 1
+        labels: { check: partitioned }
+        annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
       # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
@@ -292,7 +379,8 @@ groups:
       - alert: RedisClusterResyncLoop
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="resync_loop"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="resync_loop"} or 0*last_over_time(rediscluster_alert{check="resync_loop"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="resync_loop"} == 0)[10m:15s])) == 1
         labels: { check: resync_loop }
         annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
 
@@ -305,7 +393,9 @@ groups:
       - alert: RedisClusterReplicaOrphaned
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_orphaned"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replica_orphaned"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="replica_orphaned"} or 0*last_over_time(rediscluster_alert{check="replica_orphaned"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="replica_orphaned"} == 0)[10m:15s])
+            or ALERTS{check="replica_orphaned"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|clusters_merged"} unless on (redis_cluster) rediscluster_alert{check="replica_orphaned"} == 0) == 1
         labels: { check: replica_orphaned }
         annotations: { summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.", <<: *shared }
 
@@ -317,7 +407,9 @@ groups:
       - alert: RedisClusterReplicaLinkDown
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replica_link_down"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="replica_link_down"} or 0*last_over_time(rediscluster_alert{check="replica_link_down"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0)[10m:15s])
+            or ALERTS{check="replica_link_down"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|resync_loop|replica_orphaned"} unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
         labels: { check: replica_link_down }
         annotations: { summary: "Replication link down: a replica gets no new data from its primary.", <<: *shared }
 
@@ -332,7 +424,9 @@ groups:
       - alert: RedisClusterReplicationLagCritical
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replication_lag_critical"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="replication_lag_critical"} or 0*last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0)[10m:15s])
+            or ALERTS{check="replication_lag_critical"} and on (redis_cluster) ALERTS{check=~"replica_link_down|resync_loop"} unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
         labels: { check: replication_lag_critical }
         annotations: { summary: "Critical replication lag: if the link breaks, a replica needs a full sync.", <<: *shared }
 
@@ -345,7 +439,9 @@ groups:
       - alert: RedisClusterReplicationLag
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replication_lag"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="replication_lag"} or 0*last_over_time(rediscluster_alert{check="replication_lag"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0)[10m:15s])
+            or ALERTS{check="replication_lag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down|resync_loop"} unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
         labels: { check: replication_lag }
         annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", <<: *shared }
 
@@ -356,11 +452,16 @@ groups:
       # Hold: 1m, unless checks.node_failed.hold is set.
       # Metrics: rediscluster_node_suspected_by, rediscluster_node_up.
       - alert: RedisClusterNodeFailed
+        # An exporter that has never seen a shard alive names it by an alias. The join restores the name that other exporters use.
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_failed"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_failed"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (label_replace(last_over_time(rediscluster_alert{check="node_failed"}[40s])
+            or last_over_time((1*rediscluster_alert{check="node_failed"} or 0*last_over_time(rediscluster_alert{check="node_failed"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="node_failed"} == 0)[10m:15s]), "alias", "$1", "redis_shard", "(.*)")
+            * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[6h])
+              or label_replace(last_over_time(rediscluster_alert{check="node_failed"}[15m]), "alias", "$1", "redis_shard", "(.*)")) ^ 0
+            or ALERTS{check="node_failed"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|split_brain|failover_stalled|address_lost"} unless on (redis_cluster) rediscluster_alert{check="node_failed"} == 0) == 1
         labels: { check: node_failed }
-        annotations: { summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.", <<: *shared }
+        annotations: { summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.", <<: *with_alias }
 
       # Condition: rediscluster_check_firing{check="replicas_missing"} is 1. A primary has fewer connected replicas than
       # expect.replicas_per_primary in the configuration of the exporter. Without that key, the exporter expects one replica for
@@ -371,7 +472,9 @@ groups:
       - alert: RedisClusterReplicasMissing
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replicas_missing"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replicas_missing"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="replicas_missing"} or 0*last_over_time(rediscluster_alert{check="replicas_missing"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="replicas_missing"} == 0)[10m:15s])
+            or ALERTS{check="replicas_missing"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|address_lost|replica_link_down|node_failed"} unless on (redis_cluster) rediscluster_alert{check="replicas_missing"} == 0) == 1
         labels: { check: replicas_missing }
         annotations: { summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.", <<: *shared }
 
@@ -383,7 +486,9 @@ groups:
       - alert: RedisClusterFailoverNotReady
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_not_ready"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_not_ready"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="failover_not_ready"} or 0*last_over_time(rediscluster_alert{check="failover_not_ready"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0)[10m:15s])
+            or ALERTS{check="failover_not_ready"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_link_down|replicas_missing"} unless on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0) == 1
         labels: { check: failover_not_ready }
         annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down.", <<: *shared }
 
@@ -397,7 +502,9 @@ groups:
       - alert: RedisClusterMembershipDisagrees
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="membership_disagrees"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="membership_disagrees"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="membership_disagrees"} or 0*last_over_time(rediscluster_alert{check="membership_disagrees"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="membership_disagrees"} == 0)[10m:15s])
+            or ALERTS{check="membership_disagrees"} and on (redis_cluster) ALERTS{check=~"split_brain|clusters_merged"} unless on (redis_cluster) rediscluster_alert{check="membership_disagrees"} == 0) == 1
         labels: { check: membership_disagrees }
         annotations: { summary: "Membership differs: reachable nodes do not know the same set of nodes.", <<: *shared }
 
@@ -410,7 +517,9 @@ groups:
       - alert: RedisClusterNodesUnexpected
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_unexpected"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_unexpected"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="nodes_unexpected"} or 0*last_over_time(rediscluster_alert{check="nodes_unexpected"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="nodes_unexpected"} == 0)[10m:15s])
+            or ALERTS{check="nodes_unexpected"} and on (redis_cluster) ALERTS{check=~"clusters_merged|membership_disagrees"} unless on (redis_cluster) rediscluster_alert{check="nodes_unexpected"} == 0) == 1
         labels: { check: nodes_unexpected }
         annotations: { summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.", <<: *shared }
 
@@ -424,21 +533,11 @@ groups:
       - alert: RedisClusterNodeUnreachable
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_unreachable"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_unreachable"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="node_unreachable"} or 0*last_over_time(rediscluster_alert{check="node_unreachable"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="node_unreachable"} == 0)[10m:15s])
+            or ALERTS{check="node_unreachable"} and on (redis_cluster) ALERTS{check=~"quorum_lost|cluster_unreachable|address_lost|connections_refused|shard_overloaded|node_failed"} unless on (redis_cluster) rediscluster_alert{check="node_unreachable"} == 0) == 1
         labels: { check: node_unreachable }
         annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="partitioned"} is 1, and rediscluster_partitions is above 1. The nodes form
-      # groups that flag each other as PFAIL or FAIL. The exporter itself reaches all of these groups.
-      # Default limits: none to configure.
-      # Hold: 1m, unless checks.partitioned.hold is set.
-      # Metrics: rediscluster_partitions.
-      - alert: RedisClusterPartitioned
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="partitioned"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="partitioned"})[10m:15s])) == 1
-        labels: { check: partitioned }
-        annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_suspected"} is 1. A node replies to the exporter on its client port, but
       # its cluster bus does not work. Other nodes flag it as PFAIL or FAIL, or they have no link to it.
@@ -448,7 +547,9 @@ groups:
       - alert: RedisClusterNodeSuspected
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_suspected"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_suspected"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="node_suspected"} or 0*last_over_time(rediscluster_alert{check="node_suspected"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="node_suspected"} == 0)[10m:15s])
+            or ALERTS{check="node_suspected"} and on (redis_cluster) ALERTS{check=~"split_brain|address_lost|partitioned"} unless on (redis_cluster) rediscluster_alert{check="node_suspected"} == 0) == 1
         labels: { check: node_suspected }
         annotations: { summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.", <<: *shared }
 
@@ -461,7 +562,9 @@ groups:
       - alert: RedisClusterSlotMapsDisagree
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slot_maps_disagree"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slot_maps_disagree"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="slot_maps_disagree"} or 0*last_over_time(rediscluster_alert{check="slot_maps_disagree"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="slot_maps_disagree"} == 0)[10m:15s])
+            or ALERTS{check="slot_maps_disagree"} and on (redis_cluster) ALERTS{check=~"split_brain|partitioned"} unless on (redis_cluster) rediscluster_alert{check="slot_maps_disagree"} == 0) == 1
         labels: { check: slot_maps_disagree }
         annotations: { summary: "Different slot maps: some nodes redirect clients to the wrong owner.", <<: *shared }
 
@@ -473,7 +576,9 @@ groups:
       - alert: RedisClusterEpochCollision
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="epoch_collision"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="epoch_collision"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="epoch_collision"} or 0*last_over_time(rediscluster_alert{check="epoch_collision"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="epoch_collision"} == 0)[10m:15s])
+            or ALERTS{check="epoch_collision"} and on (redis_cluster) ALERTS{check=~"slot_maps_disagree"} unless on (redis_cluster) rediscluster_alert{check="epoch_collision"} == 0) == 1
         labels: { check: epoch_collision }
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
 
@@ -485,7 +590,8 @@ groups:
       - alert: RedisClusterMemorySwapping
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_swapping"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="memory_swapping"} or 0*last_over_time(rediscluster_alert{check="memory_swapping"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="memory_swapping"} == 0)[10m:15s])) == 1
         labels: { check: memory_swapping }
         annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
 
@@ -503,7 +609,9 @@ groups:
       - alert: RedisClusterNodeSlow
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_slow"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_slow"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="node_slow"} or 0*last_over_time(rediscluster_alert{check="node_slow"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="node_slow"} == 0)[10m:15s])
+            or ALERTS{check="node_slow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded|memory_swapping"} unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
         labels: { check: node_slow }
         annotations: { summary: "Slow node: clients wait for its replies.", <<: *shared }
 
@@ -518,7 +626,8 @@ groups:
       - alert: RedisClusterFragmentationHigh
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="fragmentation_high"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="fragmentation_high"})[25m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="fragmentation_high"} or 0*last_over_time(rediscluster_alert{check="fragmentation_high"}[25m])
+              and on (redis_cluster) rediscluster_alert{check="fragmentation_high"} == 0)[25m:15s])) == 1
         labels: { check: fragmentation_high }
         annotations: { summary: "High fragmentation: a node uses far more memory than its data needs.", <<: *shared }
 
@@ -533,7 +642,9 @@ groups:
       - alert: RedisClusterEvictionPressure
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="eviction_pressure"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="eviction_pressure"})[25m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="eviction_pressure"} or 0*last_over_time(rediscluster_alert{check="eviction_pressure"}[25m])
+              and on (redis_cluster) rediscluster_alert{check="eviction_pressure"} == 0)[25m:15s])
+            or ALERTS{check="eviction_pressure"} and on (redis_cluster) ALERTS{check=~"memory_exhaustion"} unless on (redis_cluster) rediscluster_alert{check="eviction_pressure"} == 0) == 1
         labels: { check: eviction_pressure }
         annotations: { summary: "Eviction pressure: a node evicts keys that clients still need.", <<: *shared }
 
@@ -547,7 +658,8 @@ groups:
       - alert: RedisClusterMigrationStalled
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_stalled"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_stalled"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="migration_stalled"} or 0*last_over_time(rediscluster_alert{check="migration_stalled"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="migration_stalled"} == 0)[10m:15s])) == 1
         labels: { check: migration_stalled }
         annotations: { summary: "Slot migration stalled or failed: clients may not find keys of slots that were left open.", <<: *shared }
   - name: redis-cluster-p2-part2
@@ -594,7 +706,8 @@ groups:
       - alert: RedisClusterFailoverTrafficMissing
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_traffic_missing"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="failover_traffic_missing"} or 0*last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="failover_traffic_missing"} == 0)[10m:15s])) == 1
         labels: { check: failover_traffic_missing }
         annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
 
@@ -612,7 +725,9 @@ groups:
       - alert: RedisClusterRequestsFailing
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="requests_failing"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="requests_failing"} or 0*last_over_time(rediscluster_alert{check="requests_failing"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0)[10m:15s])
+            or ALERTS{check="requests_failing"} and on (redis_cluster) ALERTS{check=~"commands_refused"} unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
         labels: { check: requests_failing }
         annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
 
@@ -625,7 +740,9 @@ groups:
       - alert: RedisClusterRedirectStorm
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="redirect_storm"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="redirect_storm"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="redirect_storm"} or 0*last_over_time(rediscluster_alert{check="redirect_storm"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="redirect_storm"} == 0)[10m:15s])
+            or ALERTS{check="redirect_storm"} and on (redis_cluster) ALERTS{check=~"failover_traffic_missing|requests_failing"} unless on (redis_cluster) rediscluster_alert{check="redirect_storm"} == 0) == 1
         labels: { check: redirect_storm }
         annotations: { summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.", <<: *shared }
 
@@ -655,7 +772,9 @@ groups:
       - alert: RedisClusterClientsNearLimit
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_near_limit"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_near_limit"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="clients_near_limit"} or 0*last_over_time(rediscluster_alert{check="clients_near_limit"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="clients_near_limit"} == 0)[10m:15s])
+            or ALERTS{check="clients_near_limit"} and on (redis_cluster) ALERTS{check=~"connections_refused"} unless on (redis_cluster) rediscluster_alert{check="clients_near_limit"} == 0) == 1
         labels: { check: clients_near_limit }
         annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
 
@@ -695,7 +814,9 @@ groups:
       - alert: RedisClusterViewIncomplete
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="view_incomplete"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="view_incomplete"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="view_incomplete"} or 0*last_over_time(rediscluster_alert{check="view_incomplete"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="view_incomplete"} == 0)[10m:15s])
+            or ALERTS{check="view_incomplete"} and on (redis_cluster) ALERTS{check=~"quorum_lost|cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="view_incomplete"} == 0) == 1
         labels: { check: view_incomplete }
         annotations: { summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.", <<: *shared }
 
@@ -707,7 +828,9 @@ groups:
       - alert: RedisClusterSeedsDisagree
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="seeds_disagree"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="seeds_disagree"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="seeds_disagree"} or 0*last_over_time(rediscluster_alert{check="seeds_disagree"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="seeds_disagree"} == 0)[10m:15s])
+            or ALERTS{check="seeds_disagree"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="seeds_disagree"} == 0) == 1
         labels: { check: seeds_disagree }
         annotations: { summary: "Seeds disagree: they lead to different clusters, so a restarted exporter may monitor the wrong one.", <<: *shared }
 
@@ -733,7 +856,9 @@ groups:
       - alert: RedisClusterSlotsInterrupted
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_interrupted"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_interrupted"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="slots_interrupted"} or 0*last_over_time(rediscluster_alert{check="slots_interrupted"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="slots_interrupted"} == 0)[10m:15s])
+            or ALERTS{check="slots_interrupted"} and on (redis_cluster) ALERTS{check=~"slots_flapping|shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="slots_interrupted"} == 0) == 1
         labels: { check: slots_interrupted }
         annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", <<: *shared }
 
@@ -801,7 +926,9 @@ groups:
       - alert: RedisClusterNodeSaturated
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_saturated"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_saturated"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="node_saturated"} or 0*last_over_time(rediscluster_alert{check="node_saturated"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="node_saturated"} == 0)[10m:15s])
+            or ALERTS{check="node_saturated"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_saturated"} == 0) == 1
         labels: { check: node_saturated }
         annotations: { summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.", <<: *shared }
   - name: redis-cluster-p3
@@ -816,7 +943,9 @@ groups:
       - alert: RedisClusterFragmentationElevated
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="fragmentation_elevated"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="fragmentation_elevated"})[1h10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="fragmentation_elevated"} or 0*last_over_time(rediscluster_alert{check="fragmentation_elevated"}[1h10m])
+              and on (redis_cluster) rediscluster_alert{check="fragmentation_elevated"} == 0)[1h10m:15s])
+            or ALERTS{check="fragmentation_elevated"} and on (redis_cluster) ALERTS{check=~"fragmentation_high"} unless on (redis_cluster) rediscluster_alert{check="fragmentation_elevated"} == 0) == 1
         labels: { check: fragmentation_elevated }
         annotations: { summary: "Elevated fragmentation: a node uses more memory than its data needs.", <<: *shared }
 
@@ -843,7 +972,9 @@ groups:
       - alert: RedisClusterMigrationSlow
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_slow"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_slow"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="migration_slow"} or 0*last_over_time(rediscluster_alert{check="migration_slow"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0)[10m:15s])
+            or ALERTS{check="migration_slow"} and on (redis_cluster) ALERTS{check=~"migration_stalled"} unless on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0) == 1
         labels: { check: migration_slow }
         annotations: { summary: "Slow slot migration: keys still move, but slots have been open for too long.", <<: *shared }
 
@@ -944,7 +1075,9 @@ groups:
       - alert: RedisClusterGhostNodes
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="ghost_nodes"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="ghost_nodes"})[1h10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="ghost_nodes"} or 0*last_over_time(rediscluster_alert{check="ghost_nodes"}[1h10m])
+              and on (redis_cluster) rediscluster_alert{check="ghost_nodes"} == 0)[1h10m:15s])
+            or ALERTS{check="ghost_nodes"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|address_lost|node_failed"} unless on (redis_cluster) rediscluster_alert{check="ghost_nodes"} == 0) == 1
         labels: { check: ghost_nodes }
         annotations: { summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.", <<: *shared }
 
@@ -1028,7 +1161,9 @@ groups:
       - alert: RedisClusterCertExpiring
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cert_expiring"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cert_expiring"})[1h10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="cert_expiring"} or 0*last_over_time(rediscluster_alert{check="cert_expiring"}[1h10m])
+              and on (redis_cluster) rediscluster_alert{check="cert_expiring"} == 0)[1h10m:15s])
+            or ALERTS{check="cert_expiring"} and on (redis_cluster) ALERTS{check=~"connections_refused"} unless on (redis_cluster) rediscluster_alert{check="cert_expiring"} == 0) == 1
         labels: { check: cert_expiring }
         annotations: { summary: "Certificate expiring: new TLS connections will fail.", <<: *shared }
 
@@ -1085,6 +1220,8 @@ groups:
       - alert: RedisClusterNodeStalled
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_stalled"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_stalled"})[10m:15s])) == 1
+            or last_over_time((1*rediscluster_alert{check="node_stalled"} or 0*last_over_time(rediscluster_alert{check="node_stalled"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0)[10m:15s])
+            or ALERTS{check="node_stalled"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0) == 1
         labels: { check: node_stalled }
         annotations: { summary: "Stall: a node was blocked for seconds, and all its clients had to wait.", <<: *shared }

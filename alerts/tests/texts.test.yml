@@ -88,3 +88,26 @@ tests:
               worst: ""
               runbook_url: http://rce/runbooks/cluster_unreachable
               status_url: http://rce/clusters/orders
+
+  - name: a dead shard keeps its label, and has the text of the new exporter that knows only its alias
+    interval: 1m
+    input_series:
+      - { series: 'rediscluster_shard_alias_timestamp_seconds{instance="old",redis_cluster="orders",redis_shard="s",alias="x"}', values: 100 stale }
+      - { series: 'rediscluster_alert{instance="new",redis_cluster="orders",check="slots_uncovered",redis_shard="x"}', values: _ 1 1 }
+      - { series: 'rediscluster_alert_text{redis_cluster="orders",check="slots_uncovered",redis_shard="a",text="Other."}', values: _ 1 1 }
+      - series: 'rediscluster_alert_text{redis_cluster="orders",check="slots_uncovered",redis_shard="x",text="Dead.",headline="H.",finding="F.",first_step="S.",worst="true"}'
+        values: _ 1 1
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: RedisClusterSlotsUncovered
+        exp_alerts:
+          - exp_labels: { redis_cluster: orders, check: slots_uncovered, redis_shard: s }
+            exp_annotations:
+              summary: "Uncovered slots: no live node serves them, and commands on their keys fail."
+              description: "orders: Dead."
+              headline: H.
+              finding: F.
+              first_step: S.
+              worst: "true"
+              runbook_url: http://new/runbooks/slots_uncovered
+              status_url: http://new/clusters/orders

@@ -1,6 +1,7 @@
 //! Generates alert rules, Alertmanager's configuration and templates, dashboards and ACL rules from the tables of checks, services and
 //! commands, so that no fact is written twice.
 
+mod alert_expressions;
 mod alert_rules;
 mod alertmanager_config;
 mod annotations;

@@ -3,6 +3,7 @@
 //!
 //! `RCE_PROMTOOL`, `RCE_AMTOOL` and `RCE_ALERTMANAGER` choose other programs than the installed ones.
 
+mod inhibited_ends;
 pub(crate) mod inhibition;
 mod owners;
 pub(crate) mod promtool;
@@ -156,7 +157,7 @@ fn rules_need_nothing_that_some_rulers_lack() {
     for group in groups() {
         assert!(list(&group, "rules").len() <= 20, "{}", group["name"]);
         assert_eq!(group["interval"].as_str(), (group["name"] == "redis-cluster-p1").then_some("15s"));
-        for word in ["\"record\"", "ALERTS", "keep_firing_for", "sortByLabel"] {
+        for word in ["\"record\"", "keep_firing_for", "sortByLabel"] {
             assert!(!group.to_string().contains(word), "{}: {word}", group["name"]);
         }
     }

@@ -31,13 +31,19 @@ fn queries_of_the_dashboards_are_short() {
 }
 
 #[test]
-fn alerts_of_all_checks_but_three_have_two_lines() {
+fn alerts_of_all_checks_but_five_have_three_lines_and_one_for_their_causes() {
     let alerts = alerts();
     let lengths = measure(alerts.iter().map(|alert| text(&alert["expr"])));
-    assert!(lengths[lengths.len() / 2] <= 350, "{lengths:?}");
-    let longer = alerts.iter().filter(|alert| text(&alert["expr"]).lines().count() > 2);
+    assert!(lengths[lengths.len() / 2] <= 450, "{lengths:?}");
+    let is_long =
+        |expression: &str| expression.lines().count() > 3 + usize::from(expression.contains("ALERTS"));
+    let longer = alerts.iter().filter(|alert| is_long(text(&alert["expr"])));
     let longer = BTreeSet::from_iter(longer.filter_map(|alert| alert["labels"]["check"].as_str()));
-    assert_eq!(longer, ["cluster_unreachable", "commands_refused", "failover_happened"].into());
+    assert_eq!(
+        longer,
+        ["cluster_unreachable", "commands_refused", "failover_happened", "node_failed", "slots_uncovered"]
+            .into()
+    );
 }
 
 #[test]

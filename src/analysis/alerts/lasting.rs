@@ -83,6 +83,12 @@ impl ProblemTimes {
         self.spans.last().map(|(_, end)| *end)
     }
 
+    /// Since when the problem is there without an interruption; `None` if it is not there.
+    pub(super) fn present_since(&self) -> Option<MonotonicTime> {
+        let (start, _) = self.spans.last()?;
+        self.is_there.then_some(*start)
+    }
+
     /// Whether the problem was there at most twice, and only for a moment.
     pub(super) fn are_brief(&self, hold: Hold) -> bool {
         let limit = MOMENT.min(hold.time);

@@ -1,22 +1,30 @@
 //! How long an alert stays due after its problem: a minute, or longer if the values of the check fluctuate around their limit. A cause
 //! outlasts the alerts that it explains, so that no symptom notifies alone.
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use rce_diagnosis::checks::{Check, find_check};
+use rce_diagnosis::checks::{CHECKS, Check, find_check};
 
 /// How long every alert stays due after its problem: one scrape a minute sees it, and a problem that returns notifies once.
 const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
 
 /// How much longer a cause stays due than the alerts that it explains.
-const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
+pub(super) const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
 
 /// How long an alert stays due after its problem.
 pub(super) fn time_after_end(check: &Check) -> Duration {
+    static BY_CODE: LazyLock<BTreeMap<&str, Duration>> =
+        LazyLock::new(|| CHECKS.into_iter().map(|check| (check.code, compute_time(check))).collect());
+    BY_CODE.get(check.code).copied().unwrap_or(MIN_TIME_AFTER_END)
+}
+
+fn compute_time(check: &Check) -> Duration {
     let mut longest = check.alerting.min_clear_time.max(MIN_TIME_AFTER_END);
     for explained in check.explains {
         if let Some(explained) = find_check(explained) {
-            longest = longest.max(time_after_end(explained) + EXTRA_TIME_OF_CAUSE);
+            longest = longest.max(compute_time(explained) + EXTRA_TIME_OF_CAUSE);
         }
     }
     longest
@@ -25,7 +33,6 @@ pub(super) fn time_after_end(check: &Check) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rce_diagnosis::checks::CHECKS;
 
     #[test]
     fn causes_stay_due_for_longer_than_what_they_explain() {

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use super::alert_rules::alert_name;
+use super::format_duration;
 use super::receivers::Receivers;
 use rce_cluster::model::finding::Severity;
-use rce_diagnosis::checks::{CHECKS, Check, find_check};
+use rce_diagnosis::checks::{CHECKS, Check, find_check, find_group_interval};
 
 /// The beginning of the example.
 const EXAMPLE_HEADER: &str = "\
@@ -43,7 +44,7 @@ route:
       group_by: [redis_cluster, alertname, ENVIRONMENT]
       group_wait: 1s
       # Not shorter: each Alertmanager of a cluster waits 15 s for the one before it, and would send resolved alerts again.
-      group_interval: 1m
+      group_interval: P1_INTERVAL
       repeat_interval: 1h
       routes:
         # An exporter that is cut off from many clusters sends one page to each owner. The alerts arrive in two evaluations.
@@ -57,7 +58,7 @@ SHARED_PAGES
       group_by: [redis_cluster, alertname, ENVIRONMENT]
       # Long enough for the cause to fire, too, so that it inhibits its symptoms.
       group_wait: 30s
-      group_interval: 5m
+      group_interval: P2_INTERVAL
       repeat_interval: 4h
       routes:
         # An exporter that fails concerns all its clusters.
@@ -70,7 +71,7 @@ SHARED_PAGES
       receiver: ticket
       group_by: [redis_cluster, alertname, ENVIRONMENT]
       group_wait: 5m
-      group_interval: 1h
+      group_interval: P3_INTERVAL
       repeat_interval: 72h
       routes:
         - matchers: [together=\"true\"]
@@ -113,13 +114,10 @@ const INHIBIT_RULES_COMMENT: &str = "\
 
 /// Inhibition rules of the alerts that no check makes (`alerts/exporter.rules.yml`).
 const EXPORTER_INHIBIT_RULES: &str = "\
-\x20 # An exporter that is cut off from a cluster has an incomplete view of it.
+\x20 # An exporter that is cut off from a cluster has an incomplete view of it, for just as long.
   - source_matchers: [alertname=\"RedisClusterExportersDisagree\"]
     target_matchers: [alertname=\"RedisClusterViewIncomplete\", priority!=\"P1\"]
     equal: [redis_cluster, ENVIRONMENT]
-  - source_matchers: [alertname=~\"RedisClusterMemoryExhaustion|RedisClusterFullWithinHours\", priority!=\"P3\"]
-    target_matchers: [alertname=\"RedisClusterMemoryFullSoon\", priority!=\"P1\"]
-    equal: [redis_cluster, redis_shard, ENVIRONMENT]
 ";
 
 /// The example configuration of Alertmanager: `alerts/alertmanager.example.yml`.
@@ -152,7 +150,24 @@ fn format_routes() -> String {
           group_by: [redis_cluster, ENVIRONMENT]\n"
         );
     }
-    ROUTES.replace("SHARED_PAGES\n", &shared).replace("ENVIRONMENT", ENVIRONMENT)
+
+    for check in CHECKS {
+        let Some(milder) = check.alerting.escalates.and_then(find_check) else { continue };
+        shared += &format!(
+            "        # A problem that grows beyond its second limit stays one incident.
+        - matchers: [alertname=~\"{}|{}\"]
+          group_by: [redis_cluster, ENVIRONMENT]\n",
+            alert_name(milder),
+            alert_name(check)
+        );
+    }
+
+    let mut routes = ROUTES.replace("SHARED_PAGES\n", &shared).replace("ENVIRONMENT", ENVIRONMENT);
+    for severity in Severity::ALL {
+        let interval = format_duration(find_group_interval(severity));
+        routes = routes.replace(&format!("{}_INTERVAL", severity.as_str()), &interval);
+    }
+    routes
 }
 
 fn format_receivers(configs: [String; 3]) -> String {

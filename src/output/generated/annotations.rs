@@ -2,6 +2,9 @@
 //!
 //! The PrometheusRule repeats them for each alert, and `kubectl apply` allows it 256 KiB.
 
+use super::format_duration;
+use rce_diagnosis::checks::LONGEST_HANDOVER;
+
 /// The annotations that all alerts share. The text for rulers that cannot query recommends no change: whether one is safe depends on
 /// the situation. All parts use `first`, so that they are from the same exporter.
 const SHARED: &str = r#"
@@ -18,7 +21,7 @@ const SHARED: &str = r#"
               {{ $labels.redis_cluster }}{{ with printf `MATCHERS`
               VALUES
               | printf `rediscluster_alert_text{%[1]s} or on () last_over_time(rediscluster_alert_text{%[1]s}[2m])
-              and on () max(rediscluster_alert{%[1]s}) == 0` | query }}:BEFORE_TEXT
+              and on () max(rediscluster_alert{%[1]s}) == 0`OR_BY_ALIAS | query }}:BEFORE_TEXT
               {{ first . | label `text` }}{{ first . | label `more_steps` }}
               {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
               First: open the status page of the exporter, which has the steps for this case.{{ end }}
@@ -31,7 +34,13 @@ const SHARED: &str = r#"
 const HEADLINE: &str = "FIND_TEXT{{ first . | label `headline` }}{{ end }}";
 
 const FIND_TEXT: &str = "{{ with query (printf `rediscluster_alert_text{MATCHERS}`
-              VALUES) }}";
+              VALUESOR_BY_ALIAS) }}";
+
+/// Extends the query for a text by that of an exporter which names the shard by its alias. The fifth value is the query so far.
+const OR_BY_ALIAS: &str = r#"
+              | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[HANDOVER]), "redis_shard", "$1", "alias", "(.*)")`
+              VALUES"#;
 
 const MATCHERS: &str = "redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q";
 
@@ -64,8 +73,9 @@ pub fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
     text
 }
 
-pub(super) fn format_shared_annotations() -> String {
-    fill_in(HEADLINE, "", "")
+/// Formats the annotations that alerts share. Those whose rules rename the shard have a set of their own.
+pub(super) fn format_shared_annotations(follows_shard_alias: bool) -> String {
+    fill_in(HEADLINE, "", "", if follows_shard_alias { OR_BY_ALIAS } else { "" })
 }
 
 /// Formats the annotations of the alert that can have the label `together`. They repeat the shared ones, because strict parsers of
@@ -76,16 +86,18 @@ pub(super) fn format_unreachable_annotations(summary: &str) -> String {
     let headline =
         ["{{ if $labels.together }}", TOGETHER, "{{ else -}}", LINE, HEADLINE, "{{ end }}"].concat();
     let sentence = if_together(&format!(" {TOGETHER}"));
-    let others = fill_in(&headline, &if_together("{{ first . | label `headline` }} "), &sentence);
+    let others = fill_in(&headline, &if_together("{{ first . | label `headline` }} "), &sentence, "");
     format!("\n            summary: >-{LINE}{summary}{sentence}{others}").replace("\n  ", "\n")
 }
 
-fn fill_in(headline: &str, before_finding: &str, before_text: &str) -> String {
+fn fill_in(headline: &str, before_finding: &str, before_text: &str, or_by_alias: &str) -> String {
     SHARED
         .replace("HEADLINE", headline)
         .replace("BEFORE_FINDING", before_finding)
         .replace("BEFORE_TEXT", before_text)
         .replace("FIND_TEXT", FIND_TEXT)
+        .replace("OR_BY_ALIAS", or_by_alias)
+        .replace("HANDOVER", &format_duration(LONGEST_HANDOVER))
         .replace("MATCHERS", MATCHERS)
         .replace("VALUES", VALUES)
         .replace("EXPORTER", EXPORTER_URL)

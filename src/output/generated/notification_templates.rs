@@ -22,14 +22,14 @@ const SELECT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts }}{{ $main := i
 {{- if and .Annotations.first_step (gt $rank $top) }}{{ $main = . }}{{ $top = $rank }}{{ end }}{{ end }}"#;
 
 /// The title of a group. That of an end has only what its alerts have in common, because Alertmanager adds resolved alerts that it
-/// has never sent.
+/// has never sent. Alerts of one shard share a group only if they are one problem.
 const TITLE: &str = r#"SELECT
 {{- $title := $main.Labels.priority }}{{ $about := $main.Annotations }}
 {{- if not .Alerts.Firing }}{{ $title = print "Resolved: " $title }}{{ $about = .CommonAnnotations }}{{ end }}
 {{- with or (and .CommonLabels.together .CommonLabels) $main.Labels }}{{ with .redis_cluster }}{{ $title = print $title " " . }}{{ end }}{{ $of := "" }}
 {{- range stringSlice .redis_owner .redis_environment .cluster }}{{ with . }}{{ $of = print $of ", " . }}{{ end }}{{ end }}
 {{- with $of }}{{ $title = print $title " (" (slice . 2) ")" }}{{ end }}{{ end }}
-{{- print $title ": " (or $about.headline $about.summary $about.description "Several problems.") ESCAPE}}
+{{- print $title ": " (or $about.headline $about.summary $about.description (and .CommonLabels.redis_shard $main.Annotations.summary) "Several problems.") ESCAPE}}
 {{- with slice $alerts 1 }} (and {{ len . }} more){{ end }}"#;
 
 /// The text of a group: its main alert, the other alerts, and the links. The finding of a resolved alert is left out if it still has

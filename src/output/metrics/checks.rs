@@ -55,9 +55,9 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "alert",
-        "1 if the alert of the check is due, because its problem has lasted long enough. 0 if the check is \
-         clear, and for ten minutes after an alert has ended. Otherwise absent, for example while a problem \
-         is too recent",
+        "1 if the alert of the check is due, because its problem has lasted long enough. 0 for ten minutes after an alert \
+         has ended, and without a shard if the check has no further problem. Otherwise absent, for example while a problem \
+         is too recent, or while an alert from before the exporter's start may be inhibited",
         ClusterBy(&ROUTED_ALERT_LABELS, emit_alerts),
     ),
     Metric::gauge(
@@ -88,6 +88,17 @@ pub(super) static METRICS: &[Metric] = &[
                 let values =
                     [*check, &place.shard, &place.node, text, more, headline, finding, first_step, worst];
                 emit(&Vec::from_iter(zip(TEXT_LABELS, values)), SampleValue::Uint(1));
+            }
+        }),
+    ),
+    Metric::gauge(
+        "shard_alias_timestamp_seconds",
+        "Time of the last poll, for each shard or replaced primary of which no node replies. The label alias has the name that \
+         an exporter without history gives it. The alert rules turn that name into redis_shard",
+        ClusterBy(&["redis_shard", "alias"], |result, emit| {
+            let now = result.view.wall_time().as_seconds().round();
+            for (shard, alias) in result.view.list_shard_aliases() {
+                emit(&[("redis_shard", shard), ("alias", &alias)], now.into());
             }
         }),
     ),

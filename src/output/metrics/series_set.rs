@@ -24,6 +24,7 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_node_name_info",
     "rediscluster_node_uptime_seconds",
     "rediscluster_poll_timestamp_seconds",
+    "rediscluster_shard_alias_timestamp_seconds",
     "rediscluster_slots_observed_seconds_total",
     "rediscluster_unreachable_together",
     "rediscluster_up",

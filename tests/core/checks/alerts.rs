@@ -51,6 +51,18 @@ fn alert_is_due_after_its_hold_and_ends_after_its_problem() {
 }
 
 #[test]
+fn whole_cluster_is_reported_as_not_due_once_no_hold_is_running() {
+    let mut analyzer = Analyzer::new();
+    for (second, expected) in [(0, &[][..]), (30, &[false])] {
+        let result =
+            poll_as_planned(&mut analyzer, with_failed_primary().later(Duration::from_secs(second))).0;
+        let alerts =
+            result.alerts.iter().filter(|it| it.check == "slots_uncovered" && it.place.shard.is_empty());
+        assert_eq!(Vec::from_iter(alerts.map(|alert| alert.is_due)), expected);
+    }
+}
+
+#[test]
 fn interruptions_do_not_start_the_hold_of_a_page_again() {
     let (healthy, failed) = (healthy(), with_failed_primary());
     let mut polls = Vec::new();
@@ -69,10 +81,10 @@ fn with_failed(node: &str) -> Cluster {
     healthy().kill(node).seen_by_all(node, FailureFlag::Fail)
 }
 
-/// Polls at this second, and returns the alerts of a check.
+/// Polls at this second, and returns the alerts of a check that have a shard.
 fn poll(analyzer: &mut Analyzer, second: u64, cluster: Cluster, code: &str) -> Vec<Alert> {
     let mut alerts = poll_as_planned(analyzer, cluster.later(Duration::from_secs(second))).0.alerts;
-    alerts.retain(|alert| alert.check == code);
+    alerts.retain(|alert| alert.check == code && !alert.place.shard.is_empty());
     alerts
 }
 

@@ -21,6 +21,7 @@ mod memory;
 mod migrations;
 mod move_plans;
 mod noise;
+mod one_message;
 mod outages;
 mod owners;
 mod polls;

@@ -24,6 +24,8 @@ fn poll_alerts(analyzer: &mut Analyzer, owner: Option<&str>, second: u64) -> Vec
     analyzer.setup.interval = Duration::from_secs(300);
     let samples = samples(&Arc::new(analyzer.poll(&with_dead_shard(second)).0));
     let series = samples.all("rediscluster_alert", &[("check", "slots_uncovered")]);
+    let series =
+        series.filter(|(labels, _)| labels.get("redis_shard").is_some_and(|shard| !shard.is_empty()));
     let texts =
         series.map(|(labels, value)| format!("{}={value}", labels.get("redis_owner").map_or("", |it| it)));
     Vec::from_iter(BTreeSet::from_iter(texts))

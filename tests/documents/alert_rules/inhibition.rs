@@ -63,8 +63,6 @@ pub(crate) fn expected(pair: &Pair) -> Vec<&'static str> {
     match is_cluster_wide(pair) {
         true => SHARDS.to_vec(),
         false if shard_of_cause(pair).is_empty() => vec![""],
-        // It always has a shard.
-        false if pair.1 == "MemoryFullSoon" => vec!["s1"],
         // Without a shard they are about something else, such as the certificate of the exporter.
         false if pair.0 == "ConnectionsRefused" && pair.1 != "NodeUnreachable" => vec!["s1"],
         false => vec!["s1", ""],

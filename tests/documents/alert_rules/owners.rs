@@ -26,7 +26,7 @@ const OF_ALL_CHECKS: &[Case] = &[
 #[rustfmt::skip]
 const OF_ORDINARY_CHECKS: Case =
     ("a restart without a state file changes the owner", &["alert a/x 11-", "alert a/y ----110"],
-        &[(3, "x"), (4, "x y"), (5, "x y"), (6, "x"), (12, "")]);
+        &[(3, "x"), (4, "x y"), (5, "x y"), (6, ""), (12, "")]);
 
 #[rustfmt::skip]
 const OF_UNREACHABLE: &[Case] = &[
@@ -188,4 +188,35 @@ fn every_rule_about_a_cluster_keeps_its_owner() {
             "{rule}"
         );
     }
+}
+
+#[test]
+fn forecast_of_prometheus_does_not_begin_under_full_memory_and_is_not_ended_by_it() {
+    let mut series = Vec::new();
+    for (cluster, full_memory) in [("early", "0x5 1x25"), ("late", "0x22 1x8")] {
+        let shard = format!("redis_cluster={cluster:?},redis_shard=\"s\"");
+        let alert = format!("rediscluster_alert{{{shard},check=\"memory_exhaustion\"}}");
+        series.push(json!({ "series": alert, "values": full_memory }));
+
+        for (metric, values) in [
+            ("memory_used_bytes", "600+5x30"),
+            ("memory_limit_bytes", "1000x30"),
+            ("memory_evicting", "0x30"),
+            ("info", "1x30"),
+        ] {
+            let name = format!("rediscluster_node_{metric}{{{shard},redis_node=\"n\"}}");
+            series.push(json!({ "series": name, "values": values }));
+        }
+    }
+
+    let test = json!({
+        "interval": "1m",
+        "input_series": series,
+        "promql_expr_test": [{
+            "expr": r#"count by (redis_cluster) (ALERTS{alertname="RedisClusterMemoryFullSoon",alertstate="firing"})"#,
+            "eval_time": "30m",
+            "exp_samples": [{ "labels": r#"{redis_cluster="late"}"#, "value": 1 }],
+        }],
+    });
+    run_promtool(&["MemoryFullSoon", "MemoryExhaustion"], &test);
 }

@@ -1,6 +1,6 @@
 //! What the rules make of restarts, failed scrapes and pairs of exporters, at several intervals of scrapes and evaluations.
 //!
-//! A timeline has one character for each minute; the last one goes on. Of a series: `0` and `1` are its value, `-` is absent,
+//! A timeline has one character for each minute; the last one goes on. Of a series: a digit is its value, `-` is absent,
 //! and `!` is one failed scrape followed by the value of before. Of an alert: `F` fires at every evaluation, `.` at none, and
 //! `?` depends on the interval. `P` is a `1` of an exporter that also reports the alert as planned.
 
@@ -16,10 +16,16 @@ const MINUTES: usize = 18;
 /// Name, checks, and rows of `SOURCE[/SHARD] TIMELINE`. The source is `alert`, the exporter `a` or `b` with its
 /// `rediscluster_alert`, or a version of an exporter with its `rediscluster_up`. The source `planned` is the alert with that label,
 /// and `old` is an exporter without `rediscluster_alert_planned`. `finding` and `up` are these metrics of `b`, `memory` is its
-/// finding of `memory_exhaustion`, and `related` is the alert with the label `related_check`.
+/// finding of `memory_exhaustion`, and `related` is the alert with the label `related_check`. `alias` is the metric by which `a`
+/// tells that others call this shard `x`.
 type Case = (&'static str, &'static [&'static str], &'static [&'static str]);
 
 const ORDINARY: &[&str] = &["slots_uncovered", "node_failed", "failover_happened"];
+/// Their alerts also end with the 0 of an exporter that has never reported them.
+const STATES: &[&str] =
+    &["slots_uncovered", "node_failed", "commands_refused", "split_brain", "replication_lag"];
+const EVENTS: &[&str] = &["failover_happened", "data_lost"];
+const DEAD_SHARDS: &[&str] = &["slots_uncovered", "node_failed"];
 const FAILOVER: &[&str] = &["failover_happened"];
 const UNREACHABLE: &[&str] = &["cluster_unreachable"];
 
@@ -40,7 +46,44 @@ const CASES: &[Case] = &[
     ("the problem ends during a restart with a state file, and later gaps do not bring the alert back", ORDINARY, &[
         "a/s     11-0!0---0",
         "alert/s FFF."]),
-    ("the problem ends during a restart without a state file", ORDINARY, &[
+    ("the problem ends during a restart without a state file", STATES, &[
+        "a/s     11-",
+        "a       ---00!0---0",
+        "alert/s FFF?."]),
+    ("the alert of a replaced exporter does not return with that of another shard", STATES, &[
+        "a/s     11-",
+        "b       --00-",
+        "b/t     -----110",
+        "alert/s FF?.",
+        "alert/t .....FF."]),
+    ("the first polls of a new exporter miss the problem", &["slots_uncovered", "split_brain"], &[
+        "a/s     11-",
+        "b       --0-",
+        "b/s     ----10",
+        "alert/s FFFFF."]),
+    ("a new exporter has only one of two problems", STATES, &[
+        "a/s     11-",
+        "a/t     11-",
+        "b       ---0",
+        "b/t     ---1",
+        "alert/s FFF?.",
+        "alert/t F"]),
+    ("a new exporter has another name for a dead shard, and a second shard dies", DEAD_SHARDS, &[
+        "a/s     11-",
+        "alias/s 22-",
+        "b       ---0",
+        "b/x     ---11111111111110",
+        "b/t     -----10",
+        "alert/s FFFFFFFFFFFFFFFF.",
+        "alert/x .",
+        "alert/t .....F."]),
+    ("the exporters of a pair have different names for a dead shard", DEAD_SHARDS, &[
+        "a/s     11110",
+        "alias/s 222-",
+        "b/x     -11110",
+        "alert/s FFFFF.",
+        "alert/x ."]),
+    ("a new exporter has not seen the event", EVENTS, &[
         "a/s     11-",
         "a       ---0!0---0",
         "alert/s FFFFFFFFFFF?."]),
@@ -72,13 +115,13 @@ const CASES: &[Case] = &[
         "alert/s   FFFFFFF."]),
     ("a blind exporter does not end the alert of one that restarts", ORDINARY, &[
         "a/s     11---10",
-        "b       0",
+        "b       0-",
         "up      0",
         "alert/s FFFFFF."]),
     ("refusals are related to full memory in their own shard, until their alert ends", &["commands_refused"], &[
         "memory/s  111-",
         "b/s       -1111-",
-        "b/t       -1110",
+        "b/t       -1110-",
         "finding/s 1",
         "alert/s   .FFFFFFFFFFFFF?.",
         "related/s .FFFFFFFFFFFFF?.",
@@ -181,6 +224,7 @@ pub(super) fn format_samples(timeline: &str, per_minute: usize) -> String {
     for minute in minutes(timeline) {
         value = match minute {
             '0' => "0",
+            '2' => "2",
             '1' | 'P' => "1",
             '!' => value,
             _ => "stale",
@@ -216,6 +260,9 @@ impl PromtoolTest {
             }
             "finding" => vec![format!("rediscluster_finding{{{of_b},check={check:?}{shard}}}")],
             "memory" => vec![format!("rediscluster_finding{{{of_b},check=\"memory_exhaustion\"{shard}}}")],
+            "alias" => vec![format!(
+                "rediscluster_shard_alias_timestamp_seconds{{redis_cluster={cluster:?},alias=\"x\"{shard}}}"
+            )],
             "up" => vec![format!("rediscluster_up{{{of_b}}}")],
             "a" | "b" | "old" => vec![format!("rediscluster_alert{{{instance},{place}}}")],
             version => vec![
@@ -251,9 +298,10 @@ fn alerts_follow_the_decisions_at_intervals_of_5_15_and_60_seconds() {
     rules.retain(|rule| CASES.iter().flat_map(|case| case.1).any(|check| rule["labels"]["check"] == *check));
     // Texts have tests of their own.
     rules.iter_mut().for_each(|rule| rule["annotations"] = json!({}));
-    let rules = json!({ "groups": [{ "name": "health", "rules": rules }] });
-    fs::write(directory.path().join("rules.json"), rules.to_string()).unwrap();
-    for seconds in [5, 15, 60] {
+    let rules = json!({ "groups": [{ "name": "health", "rules": rules }] }).to_string();
+    // Some rulers do not store the series ALERTS.
+    for (seconds, alerts) in [(5, "ALERTS"), (15, "ALERTS"), (60, "ALERTS"), (60, "no_series")] {
+        fs::write(directory.path().join("rules.json"), rules.replace("ALERTS", alerts)).unwrap();
         let mut test = PromtoolTest::default();
         for (name, checks, rows) in CASES.iter().chain((seconds < 60).then_some(&WITH_FREQUENT_SCRAPES)) {
             for check in *checks {

@@ -19,13 +19,37 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
     }
 }
 
+impl ClusterView {
+    /// The shards without a live node that an exporter without history names differently: the name, and that *alias*. Such an
+    /// exporter cannot ask for the shard id, and does not know to which shard a replaced primary has belonged.
+    #[doc(hidden)]
+    pub fn list_shard_aliases(&self) -> Vec<(&str, String)> {
+        let mut aliases = Vec::new();
+        if self.members.iter().all(Member::is_up) {
+            return aliases;
+        }
+
+        for nodes in group_by(&self.members, |member| primary_of_shard(member)).into_values() {
+            if nodes.iter().any(|node| node.is_up()) {
+                continue;
+            }
+            let name = &*nodes[0].shard;
+            let alias = find_smallest_id(&nodes).to_string();
+            if name != alias {
+                aliases.push((name, alias));
+            }
+        }
+        aliases
+    }
+}
+
 /// The name for a primary and its replicas.
 fn find_name(view: &ClusterView, nodes: &[&Member], previous: Option<&ClusterView>) -> Arc<str> {
     if let Some(id) = nodes.iter().find_map(|node| node.snapshot.as_ref()?.shard_id.as_ref().ok()) {
         return id.clone();
     }
     let first = nodes[0];
-    let smallest = nodes.iter().map(|node| node.id).fold(primary_of_shard(first), NodeId::min);
+    let smallest = find_smallest_id(nodes);
     let Some(before) = previous.and_then(|previous| previous.member(first.id)) else {
         return smallest.to_string().into();
     };
@@ -40,6 +64,10 @@ fn find_name(view: &ClusterView, nodes: &[&Member], previous: Option<&ClusterVie
     } else {
         smallest.to_string().into()
     }
+}
+
+fn find_smallest_id(nodes: &[&Member]) -> NodeId {
+    nodes.iter().map(|node| node.id).fold(primary_of_shard(nodes[0]), NodeId::min)
 }
 
 fn primary_of_shard(member: &Member) -> NodeId {

@@ -102,6 +102,12 @@ pub struct AlertRules {
     /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
     /// inhibit the other. They share a group in Alertmanager.
     pub shares_page_with: Option<&'static str>,
+    /// The check that reports the same problem from a lower limit on. They share a group in Alertmanager, so that a problem which
+    /// grows stays one incident.
+    pub escalates: Option<&'static str>,
+    /// Whether it reports shards without a live node. Exporters can name such a shard differently, so its rule renames the shard by
+    /// `rediscluster_shard_alias_timestamp_seconds`.
+    pub follows_shard_alias: bool,
     /// The checks whose alerts Alertmanager inhibits in the same shard, if this check is newer than they are. Alert rules of older
     /// versions have no alert for it, so the exporter never holds back an alert because of it. Unlike `explains`, this does not
     /// make its own alert last longer.
@@ -120,6 +126,8 @@ pub struct AlertRules {
 impl AlertRules {
     pub(in crate::checks) const DEFAULT: Self = Self {
         shares_page_with: None,
+        escalates: None,
+        follows_shard_alias: false,
         inhibits: &[],
         min_clear_time: Duration::ZERO,
         needs_all_exporters: false,
@@ -275,6 +283,12 @@ impl Check {
     #[doc(hidden)]
     pub fn find_hold(&self, overrides: &BTreeMap<String, CheckSettings>) -> Duration {
         overrides.get(self.code).and_then(|configured| configured.hold).unwrap_or(self.hold)
+    }
+
+    /// Whether Alertmanager has a rule by which alerts of this check inhibit those of `target`.
+    #[doc(hidden)]
+    pub fn can_inhibit(&self, target: &Self) -> bool {
+        self.explains.contains(&target.code) || self.alerting.inhibits.contains(&target.code)
     }
 
     /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own

@@ -32,6 +32,7 @@ pub(crate) static CHECK: Check = check! {
     causes.is_explained_by: Some(is_explained_by),
     causes.has_own_cause: |finding, cause| cause.steps.ends_split_brain && finding.situation == REPLACED_OR_REPLICA,
     causes.reports_failed_nodes: true,
+    alerting.follows_shard_alias: true,
     metrics: &["node_suspected_by", "node_up"],
 };
 

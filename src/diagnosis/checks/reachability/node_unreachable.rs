@@ -21,7 +21,7 @@ use rce_cluster::model::impact::Effect;
 const CREDENTIALS_OUTDATED: &str = "credentials_outdated";
 
 /// The situation in which a node does not reply to the exporter in time.
-const NO_REPLY: &str = "no_reply";
+pub(in crate::checks) const NO_REPLY: &str = "no_reply";
 
 pub static CHECK: Check = check! {
     code: "node_unreachable",

@@ -28,6 +28,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Critical replication lag: if the link breaks, a replica needs a full sync.",
     evaluate: |context| evaluate_lags(context, |member, replica| evaluate_replica(context, member, replica)),
     explains: &["replication_lag"],
+    alerting.escalates: Some("replication_lag"),
     steps.shares_steps_of: Some("replication_lag"),
     sources: REPLICATION_OFFSETS,
     causes.is_explained_by: Some(|finding, away| away.breaks_link(finding)),

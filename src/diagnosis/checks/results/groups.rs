@@ -8,6 +8,7 @@ mod roles;
 mod summary;
 
 use super::evaluation::CheckResult;
+use super::silent_replicas::explain_by_lag;
 use crate::checks::prelude::*;
 use crate::checks::reachability::partitioned;
 use crate::checks::{
@@ -34,6 +35,7 @@ pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact
     for away in nodes::find_groups(context) {
         join_group(context, results, &away, impact);
     }
+    explain_by_lag(results);
     for result in results {
         let CheckState::Firing(findings) = &mut result.state else { continue };
         if let Some(join) = result.check.causes.join_findings {

@@ -49,6 +49,7 @@ pub static CHECK: Check = check! {
     inputs.cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
     causes.is_explained_by: Some(is_explained_by),
     causes.reports_failed_nodes: true,
+    alerting.follows_shard_alias: true,
     metrics: &["slots_uncovered"],
 };
 

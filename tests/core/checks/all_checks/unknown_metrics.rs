@@ -17,7 +17,7 @@ const FAULTS: [fn(Cluster, &str) -> Cluster; 3] = [Cluster::hang, Cluster::black
 /// The metrics that state what the exporter itself has done or decided.
 const ABOUT_EXPORTER: &str = "up poll_timestamp_seconds poll_duration_seconds nodes_reachable node_up node_ask_error check_firing \
     check_unknown check_not_applicable finding findings_dropped alert alert_planned alert_text slots_observed_seconds_total \
-    limit node_finding_start_timestamp_seconds problem_start_timestamp_seconds verdict view_rank";
+    limit node_finding_start_timestamp_seconds problem_start_timestamp_seconds shard_alias_timestamp_seconds verdict view_rank";
 
 /// The totals of what it has seen.
 const TOTALS: &str = "failovers_total topology_changes_total migration_moved_keys_total migration_moved_bytes_total slots_unserved_seconds_total";

@@ -1,0 +1,318 @@
+//! Begins and ends the alerts of one check. A problem must last for the hold of its check, counted by the polls of this exporter.
+//!
+//! For checks that are P1 by default, the time counts for the whole cluster: it matters how long clients are affected. For the
+//! others it counts for each shard and node, since a rolling restart stops every node for a moment and none for long. Problems
+//! with interruptions add up, since each interruption would start the hold again: a primary may crash every minute.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::places::Places;
+use crate::alerts::alert::AlertPlace;
+use crate::alerts::lasting::{Hold, ProblemTimes};
+use crate::alerts::reported_nodes::ReportedNodes;
+use crate::alerts::text::AlertText;
+use crate::alerts::text_format::Message;
+use crate::alerts::time_after_end::time_after_end;
+use rce_cluster::model::finding::{Planning, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{Check, CheckResult};
+use rce_trackers::SHORT_ABSENCE;
+
+/// When a P1 becomes due, it does for all shards that had the problem within this time, so that there is one notification.
+const RECENT: Duration = Duration::from_secs(30);
+
+/// How long an alert that has ended is reported as ended.
+pub(in crate::alerts) const REPORTED_AFTER_END: Duration = Duration::from_secs(600);
+
+/// The alerts of a cluster, by the code of their check.
+pub(super) type AlertsByCheck = BTreeMap<Cow<'static, str>, CheckAlerts>;
+
+/// Identifies an alert of a check. With another severity it is another series, so the old one must be reported as ended.
+pub(super) type AlertKey = (Severity, AlertPlace);
+
+/// The problems and alerts of one check.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct CheckAlerts {
+    /// Whether the newest result is unknown.
+    #[serde(skip)]
+    pub(super) is_unknown: bool,
+    /// The configured hold.
+    #[serde(skip)]
+    pub(super) hold_time: Duration,
+    /// The configured severity; `None` if the check is disabled.
+    #[serde(skip)]
+    pub(super) severity: Option<Severity>,
+    /// When there was a problem in any place.
+    pub(super) anywhere: ProblemTimes,
+    #[serde(with = "rce_cluster::model::stored::pairs")]
+    pub(super) problems: BTreeMap<AlertPlace, ProblemTimes>,
+    #[serde(with = "rce_cluster::model::stored::pairs")]
+    pub(super) due: BTreeMap<AlertKey, DueAlert>,
+    /// The alerts that have ended lately.
+    #[serde(skip)]
+    pub(super) ended: BTreeMap<AlertKey, EndedAlert>,
+    #[serde(default, with = "rce_cluster::model::stored::pairs")]
+    pub(super) pending_ends: BTreeMap<AlertKey, PendingEnd>,
+    /// The places whose alerts do not begin in this poll.
+    #[serde(skip)]
+    pub(super) held_back: BTreeMap<AlertPlace, HeldBack>,
+    /// Alerts from before this time may fire although this exporter does not know them.
+    #[serde(default)]
+    pub(super) forgotten_at: Option<MonotonicTime>,
+    /// The last poll in which the check had no finding.
+    #[serde(skip)]
+    pub(super) clear_at: Option<MonotonicTime>,
+    /// Whether no end is reported in this poll, so that the rules keep the forgotten alerts.
+    #[serde(skip)]
+    pub(super) keeps_forgotten: bool,
+}
+
+/// Why an alert does not begin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HeldBack {
+    /// The alert of its cause reports the problem.
+    CauseIsDue,
+    /// The hold of its cause is almost over. The alert has waited for that since this time.
+    WaitsSince(MonotonicTime),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct EndedAlert {
+    pub(super) at: MonotonicTime,
+    pub(super) message: Option<Arc<Message>>,
+}
+
+/// An alert that may have been sent, and whose end Alertmanager may not have sent yet.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct PendingEnd {
+    pub(super) alert: DueAlert,
+    pub(super) ended_at: MonotonicTime,
+    /// Since when no alert has inhibited the end.
+    pub(super) uninhibited_since: MonotonicTime,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct DueAlert {
+    /// The last poll that showed the problem.
+    pub(super) last_seen: MonotonicTime,
+    #[serde(skip)]
+    pub(super) text: Option<AlertText>,
+    /// Whether the alert is reported as due. Otherwise nothing is reported, and the rules keep it as it was. A stored alert waits
+    /// until this process has seen its problem.
+    #[serde(skip)]
+    pub(super) is_confirmed: bool,
+    /// Whether all its findings so far have reported planned work. It never becomes true again: a new label would resolve the
+    /// notification of an alert that goes on.
+    #[serde(default)]
+    pub(super) is_planned: bool,
+    /// Whether another alert has inhibited it in every poll, so that nobody waits for its end.
+    #[serde(default)]
+    pub(super) was_always_inhibited: bool,
+    /// Until when it stays due because of an alert that inhibits it.
+    #[serde(skip)]
+    pub(super) kept_until: Option<MonotonicTime>,
+    /// Whether it has ended before, and is due again only so that its end is sent.
+    #[serde(skip)]
+    pub(super) repeats_end: bool,
+}
+
+impl DueAlert {
+    fn new(last_seen: MonotonicTime, is_planned: bool) -> Self {
+        Self {
+            last_seen,
+            text: None,
+            is_confirmed: true,
+            is_planned,
+            was_always_inhibited: true,
+            kept_until: None,
+            repeats_end: false,
+        }
+    }
+
+    /// Whether its problem is so long ago that it would usually end.
+    pub(super) fn is_past(&self, check: &Check, now: MonotonicTime) -> bool {
+        self.last_seen != now && now.duration_since(self.last_seen) > time_after_end(check)
+    }
+}
+
+impl CheckAlerts {
+    /// Creates the alerts of an exporter that has no stored ones.
+    pub(super) fn new(now: MonotonicTime) -> Self {
+        Self { forgotten_at: Some(now), ..Self::default() }
+    }
+
+    /// Keeps only the ends of the alerts. The rules let an alert fire until its end is reported.
+    pub(super) fn reset(&mut self, now: MonotonicTime) {
+        self.end_all_alerts(now);
+        *self = Self { ended: std::mem::take(&mut self.ended), ..Self::default() };
+    }
+
+    /// Leaves out the time for which the exporter did not run.
+    pub(super) fn skip(&mut self, absence: Duration) {
+        self.anywhere.skip(absence);
+        for times in self.problems.values_mut() {
+            times.skip(absence);
+        }
+        for due in self.due.values_mut() {
+            due.last_seen = due.last_seen.plus(absence);
+        }
+    }
+
+    /// Adds a poll with an unknown result. After many of them, the alerts are forgotten, and the next one needs its hold.
+    pub(super) fn add_unknown(&mut self, hold: Hold, now: MonotonicTime) {
+        self.is_unknown = true;
+        self.held_back.clear();
+        self.anywhere.add_unknown(now);
+        for times in self.problems.values_mut() {
+            times.add_unknown(now);
+        }
+
+        let count = self.due.len();
+        self.end_alerts(now, |_, due| {
+            due.kept_until.is_none() && now.duration_since(due.last_seen) > longest_absence(hold)
+        });
+        if self.due.len() < count || self.forgotten_at.is_some() {
+            self.forgotten_at = Some(now);
+        }
+    }
+
+    pub(super) fn count_problems(
+        &mut self,
+        hold: Hold,
+        places: &Places<'_>,
+        now: MonotonicTime,
+        step: Duration,
+    ) {
+        let Places { findings, observed } = places;
+        if findings.is_empty() {
+            self.clear_at = Some(now);
+        }
+        if observed.is_empty() && !findings.is_empty() {
+            self.anywhere.add_unknown(now);
+        } else {
+            self.anywhere.add_poll(hold, !observed.is_empty(), now, step);
+        }
+
+        for place in observed {
+            self.problems.entry(place.clone()).or_default();
+        }
+        for (place, times) in &mut self.problems {
+            if findings.contains_key(place) && !observed.contains(place) {
+                times.add_unknown(now);
+            } else {
+                times.add_poll(hold, observed.contains(place), now, step);
+            }
+        }
+        self.problems.retain(|_, times| times.last_seen().is_some());
+    }
+
+    /// Starts and continues alerts. One that is due needs no second hold when its problem returns.
+    pub(super) fn decide(
+        &mut self,
+        result: &CheckResult,
+        places: &Places<'_>,
+        reported: &ReportedNodes,
+        now: MonotonicTime,
+    ) {
+        let is_any_due = !self.due.is_empty();
+        let hold = Hold::new(result.check, Some(result));
+
+        for (place, times) in &self.problems {
+            let Some(last_seen) = times.last_seen() else { continue };
+            let finding = places.findings.get(place);
+            let planning = finding.map(|finding| finding.planning);
+
+            let has_lasted = match result.check.severity {
+                _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
+                // While a cluster recovers, its problem can move for a moment. That must not page again.
+                Severity::P1 if is_any_due && times.are_brief(hold) => false,
+                Severity::P1 => self.anywhere.have_lasted(hold) && now.duration_since(last_seen) <= RECENT,
+                _ if self.held_back.contains_key(place) => false,
+                _ if result.severity == Severity::P3 && finding.is_some_and(|it| reported.covers(it)) => {
+                    false
+                }
+                Severity::P2 | Severity::P3 => times.have_lasted(hold),
+            };
+            let key = (result.severity, place.clone());
+            let goes_on = finding.is_some() && self.due.contains_key(&key);
+            if !has_lasted && !goes_on {
+                continue;
+            }
+
+            self.ended.remove(&key);
+            let pending_end = self.pending_ends.remove(&key);
+            let is_planned = planning == Some(Planning::Planned);
+            let due = self.due.entry(key).or_insert(DueAlert::new(last_seen, is_planned));
+            due.last_seen = if finding.is_some() { now } else { last_seen };
+            due.is_confirmed = true;
+
+            if pending_end.is_some() {
+                due.was_always_inhibited = false;
+            }
+            if due.is_planned && planning == Some(Planning::Unplanned) {
+                // The notification that is now sent must not have the text of the planned work.
+                due.is_planned = false;
+                due.text = None;
+            }
+        }
+    }
+
+    /// Ends the alerts whose problem is long enough ago. An alert that may be inhibited does not wait for its last text to be read,
+    /// because it must end before its cause.
+    pub(super) fn end_past_alerts(
+        &mut self,
+        result: &CheckResult,
+        may_be_inhibited: bool,
+        now: MonotonicTime,
+    ) {
+        let count = self.due.len();
+        self.end_alerts(now, |severity, due| {
+            let waits = !may_be_inhibited && due.text.as_ref().is_some_and(|text| text.is_end_new(now));
+            severity != result.severity
+                || (due.is_past(result.check, now) && due.kept_until.is_none() && !waits)
+        });
+        self.pending_ends.retain(|(severity, _), _| *severity == result.severity);
+
+        // These ends must be reported, and any 0 also ends the forgotten alerts.
+        if self.due.len() < count {
+            self.end_forgotten_alerts();
+        }
+    }
+
+    pub(super) fn end_all_alerts(&mut self, now: MonotonicTime) {
+        self.end_alerts(now, |_, _| true);
+        self.end_forgotten_alerts();
+        self.pending_ends.clear();
+        self.held_back.clear();
+    }
+
+    pub(super) fn end_forgotten_alerts(&mut self) {
+        self.forgotten_at = None;
+        self.keeps_forgotten = false;
+    }
+
+    fn end_alerts(&mut self, now: MonotonicTime, is_over: impl Fn(Severity, &DueAlert) -> bool) {
+        let over = self.due.iter().filter(|((severity, _), due)| is_over(*severity, due));
+        let keys = Vec::from_iter(over.map(|(key, _)| key.clone()));
+
+        for key in keys {
+            let Some(alert) = self.due.remove(&key) else { continue };
+            let message = alert.text.as_ref().and_then(AlertText::find_end);
+            self.ended.insert(key.clone(), EndedAlert { at: now, message });
+            if !alert.was_always_inhibited {
+                self.pending_ends.insert(key, PendingEnd { alert, ended_at: now, uninhibited_since: now });
+            }
+        }
+        self.ended.retain(|_, ended| now.duration_since(ended.at) < REPORTED_AFTER_END);
+    }
+}
+
+/// How long an alert and the progress of its hold are kept without any known result.
+pub(super) fn longest_absence(hold: Hold) -> Duration {
+    hold.time.max(SHORT_ABSENCE)
+}

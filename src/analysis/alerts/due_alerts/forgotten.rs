@@ -1,0 +1,62 @@
+//! Keeps the alerts that fire although this exporter does not know them.
+//!
+//! An exporter knows no alerts after a start without its state file, and forgets them after a long time without results. Any 0 of
+//! a check ends such alerts. But Alertmanager drops that end while a cause inhibits it. So a check reports no 0 while a cause from
+//! that time goes on, and its rule keeps what fires.
+
+use std::time::Duration;
+
+use super::check_alerts::AlertsByCheck;
+use super::inhibitors::{Inhibitor, Unexplained};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{Check, LONGEST_HANDOVER, list_causes_first, list_inhibiting_checks};
+
+/// The time in which an exporter finds the problems that began before its start.
+const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);
+
+/// How much earlier than its cause a check reports its first 0. The rules wait for up to a minute before they believe it.
+const TIME_BEFORE_CAUSE: Duration = Duration::from_secs(75);
+
+/// Decides which checks report no 0 in this poll.
+pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[Unexplained], now: MonotonicTime) {
+    for check in list_causes_first() {
+        let Some(tracked) = checks.get(check.code) else { continue };
+        let Some(forgotten_at) = tracked.forgotten_at else { continue };
+
+        let mut has_cause = false;
+        for cause in list_inhibiting_checks(check) {
+            // A later cause matters only if it takes over from an earlier one.
+            let matters = tracked.keeps_forgotten || !has_begun_after(checks, cause, forgotten_at);
+            has_cause |= matters && may_go_on(checks, cause, now);
+        }
+        let longest = if has_cause { LONGEST_HANDOVER } else { TIME_TO_FIND_CAUSE };
+
+        // A forgotten alert must not inhibit a new one. The message about a new alert of the same check takes over its incident.
+        let is_in_the_way =
+            unexplained.iter().any(|other| other.check.is(check) || check.can_inhibit(other.check));
+
+        let Some(tracked) = checks.get_mut(check.code) else { continue };
+        if is_in_the_way || now.duration_since(forgotten_at) > longest {
+            tracked.end_forgotten_alerts();
+        } else {
+            tracked.keeps_forgotten = has_cause;
+        }
+    }
+}
+
+/// Whether an alert of this check may fire, and is not about to end.
+fn may_go_on(checks: &AlertsByCheck, check: &Check, now: MonotonicTime) -> bool {
+    let Some(tracked) = checks.get(check.code) else { return false };
+    if tracked.keeps_forgotten || tracked.anywhere.present_since().is_some() {
+        return true;
+    }
+
+    let mut inhibitors = tracked.due.values().map(|due| Inhibitor::new(check, tracked, due, now));
+    inhibitors.any(|inhibitor| inhibitor.ends_at > now.plus(TIME_BEFORE_CAUSE))
+}
+
+/// Whether a check was clear after this time, so that its alerts are newer.
+fn has_begun_after(checks: &AlertsByCheck, check: &Check, time: MonotonicTime) -> bool {
+    let Some(tracked) = checks.get(check.code) else { return false };
+    !tracked.keeps_forgotten && tracked.clear_at.is_some_and(|at| at > time)
+}

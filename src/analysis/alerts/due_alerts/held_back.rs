@@ -1,0 +1,152 @@
+//! Decides which alerts do not begin, because the alert of their cause tells the same fault. No P1 by default is held back.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::check_alerts::{AlertsByCheck, CheckAlerts, HeldBack};
+use super::inhibitors::to_labels;
+use super::places::Places;
+use crate::alerts::alert::AlertPlace;
+use crate::alerts::lasting::Hold;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{AlertLabels, Check, CheckResult, find_check, list_inhibiting_checks};
+
+/// How long an alert waits at most for the hold of its cause.
+const MAX_WAIT: Duration = Duration::from_secs(90);
+
+/// Returns the places of a check whose problem has lasted for its hold, and whose alert still does not begin.
+pub(super) fn list_places(
+    checks: &AlertsByCheck,
+    result: &CheckResult,
+    places: &Places<'_>,
+    view: &ClusterView,
+) -> BTreeMap<AlertPlace, HeldBack> {
+    let mut held_back = BTreeMap::new();
+    if places.findings.is_empty() || result.check.severity == Severity::P1 {
+        return held_back;
+    }
+    let Some(tracked) = checks.get(result.check.code) else { return held_back };
+
+    let now = view.polled_at;
+    let hold = Hold::new(result.check, Some(result));
+    let dead_shards = list_shards_dead_at_start(tracked, view);
+
+    for (place, finding) in &places.findings {
+        let key = (result.severity, place.clone());
+        let has_lasted = tracked.problems.get(place).is_some_and(|times| times.have_lasted(hold));
+        if !has_lasted || tracked.due.contains_key(&key) {
+            continue;
+        }
+
+        let labels = to_labels(result.check, &key);
+        let named_cause = find_named_cause(checks, finding, result.severity);
+        let is_told = named_cause.is_some_and(|cause| is_told_in_shard(checks, cause, labels.shard, now));
+        if is_told || (dead_shards.contains(labels.shard) && may_escape_inhibition(checks, labels)) {
+            held_back.insert(place.clone(), HeldBack::CauseIsDue);
+            continue;
+        }
+
+        // The configuration asks for this alert sooner.
+        if result.severity == Severity::P1 || result.hold < result.check.hold {
+            continue;
+        }
+
+        let since = match tracked.held_back.get(place) {
+            Some(HeldBack::WaitsSince(since)) => *since,
+            _ => now,
+        };
+        let deadline = since.plus(MAX_WAIT);
+        if now <= deadline && is_cause_due_by(checks, labels, named_cause, now, deadline) {
+            held_back.insert(place.clone(), HeldBack::WaitsSince(since));
+        }
+    }
+    held_back
+}
+
+/// The check that a finding names as its cause. Alertmanager cannot inhibit by a cause that only some findings of a check have.
+fn find_named_cause(checks: &AlertsByCheck, finding: &Finding, severity: Severity) -> Option<&'static Check> {
+    let cause = find_check(finding.caused_by?)?;
+    let is_as_urgent = checks.get(cause.code)?.severity? <= severity;
+    let is_in_older_rules = cause.alerting.inhibits.is_empty();
+
+    (is_as_urgent && is_in_older_rules).then_some(cause)
+}
+
+/// Whether an alert reports the problem of this check in a shard: its own alert, or that of its cause.
+fn is_told_in_shard(checks: &AlertsByCheck, check: &Check, shard: &str, now: MonotonicTime) -> bool {
+    let Some(tracked) = checks.get(check.code) else { return false };
+    if tracked.is_unknown {
+        return false;
+    }
+
+    for ((_, place), due) in &tracked.due {
+        if *place.shard == *shard && due.is_confirmed && !due.is_past(check, now) {
+            return true;
+        }
+    }
+    tracked.held_back.iter().any(|(place, why)| *place.shard == *shard && *why == HeldBack::CauseIsDue)
+}
+
+/// Whether no cause of an alert is due yet, and one completes its hold by this time.
+fn is_cause_due_by(
+    checks: &AlertsByCheck,
+    target: AlertLabels<'_>,
+    named_cause: Option<&Check>,
+    now: MonotonicTime,
+    deadline: MonotonicTime,
+) -> bool {
+    let mut is_due_soon = false;
+    for check in list_inhibiting_checks(target.check).iter().copied().chain(named_cause) {
+        let Some(tracked) = checks.get(check.code) else { continue };
+        let Some(severity) = tracked.severity else { continue };
+        let is_named = named_cause.is_some_and(|cause| cause.is(check));
+
+        for (place, times) in &tracked.problems {
+            let Some(since) = times.present_since() else { continue };
+            let cause = AlertLabels { check, severity, shard: &place.shard };
+            let explains = cause.inhibits(target) || (is_named && cause.shard == target.shard);
+            if !explains || tracked.is_unknown {
+                continue;
+            }
+
+            // The cause may be decided later in this poll. Alertmanager then gets both alerts together.
+            let due_at = since.plus(tracked.hold_time);
+            let inhibits_now = !is_named && due_at <= now;
+            if inhibits_now || tracked.due.contains_key(&(severity, place.clone())) {
+                return false;
+            }
+            is_due_soon |= due_at <= deadline;
+        }
+    }
+    is_due_soon
+}
+
+/// The shards without a live node, while the outage goes on during which this exporter has started.
+fn list_shards_dead_at_start<'a>(tracked: &CheckAlerts, view: &'a ClusterView) -> BTreeSet<&'a str> {
+    if tracked.forgotten_at.is_none() {
+        return BTreeSet::new();
+    }
+
+    let mut shards = BTreeSet::from_iter(view.members.iter().map(|node| &*node.shard));
+    for node in view.members.iter().filter(|node| node.is_up()) {
+        shards.remove(&*node.shard);
+    }
+    shards
+}
+
+/// Whether the rules may rename the shard of a cause, but not that of this alert. The cause would not inhibit the alert then.
+fn may_escape_inhibition(checks: &AlertsByCheck, target: AlertLabels<'_>) -> bool {
+    if target.check.alerting.follows_shard_alias {
+        return false;
+    }
+
+    for cause in list_inhibiting_checks(target.check).iter().filter(|it| it.alerting.follows_shard_alias) {
+        let Some(tracked) = checks.get(cause.code) else { continue };
+        if tracked.due.keys().any(|key| to_labels(cause, key).inhibits(target)) {
+            return true;
+        }
+    }
+    false
+}

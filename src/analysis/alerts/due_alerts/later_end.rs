@@ -1,0 +1,109 @@
+//! Lets an alert that was sent end only when Alertmanager can send that end.
+//!
+//! Alertmanager drops the end of an inhibited alert, and Prometheus repeats an end for only 15 minutes. After a longer outage, the
+//! incident would stay open. Alertmanager would also take the next such alert for the old one, and send nothing. So the alert is
+//! *kept*: it stays due until shortly before the alerts that inhibit it end.
+//!
+//! Two alerts cannot be kept. One has ended just before its inhibitor began. The other would itself inhibit an alert that must be
+//! sent. Both are due once more at the end of a long outage, while they are still inhibited.
+
+use std::time::Duration;
+
+use super::check_alerts::{AlertKey, AlertsByCheck, CheckAlerts, DueAlert};
+use super::inhibitors::{Inhibitor, Unexplained, list_inhibitors, to_labels};
+use crate::alerts::time_after_end::EXTRA_TIME_OF_CAUSE;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{Check, find_group_interval, list_causes_first};
+
+/// For how long an end may be inhibited. It is shorter than the 15 minutes of Prometheus by the delays of rules and routes.
+const MAX_INHIBITED_END: Duration = Duration::from_secs(720);
+
+/// The longest time from the end of an alert in the exporter to its arrival in Alertmanager.
+const DELIVERY_TIME: Duration = Duration::from_secs(75);
+
+/// Sets until when each alert is kept. Causes come first, because a kept alert keeps its own symptoms.
+pub(super) fn keep_inhibited_alerts(
+    checks: &mut AlertsByCheck,
+    unexplained: &[Unexplained],
+    now: MonotonicTime,
+) {
+    for check in list_causes_first() {
+        let Some(tracked) = checks.get(check.code) else { continue };
+        let keys = Vec::from_iter(tracked.due.keys().chain(tracked.pending_ends.keys()).cloned());
+
+        for key in keys {
+            let labels = to_labels(check, &key);
+            let inhibitors = list_inhibitors(checks, labels, now);
+            let Some(tracked) = checks.get_mut(check.code) else { continue };
+            follow_pending_end(tracked, &key, &inhibitors, now);
+
+            let Some(due) = tracked.due.get_mut(&key) else { continue };
+            // An earlier exporter may have sent the same alert.
+            if tracked.forgotten_at.is_some() || !inhibitors.iter().any(|inhibitor| inhibitor.is_certain) {
+                due.was_always_inhibited = false;
+            }
+            if !are_ending(&inhibitors) {
+                due.repeats_end = false;
+            }
+
+            due.kept_until = None;
+            if due.was_always_inhibited || inhibitors.is_empty() {
+                continue;
+            }
+            let mutes_other =
+                unexplained.iter().any(|other| labels.inhibits(to_labels(other.check, &other.key)));
+            if due.repeats_end || !mutes_other {
+                keep_alert(check, due, &inhibitors, now);
+            }
+        }
+    }
+}
+
+fn keep_alert(check: &Check, due: &mut DueAlert, inhibitors: &[Inhibitor], now: MonotonicTime) {
+    let mut is_certain = false;
+    for inhibitor in inhibitors {
+        let until = inhibitor.ends_at.minus(EXTRA_TIME_OF_CAUSE);
+        if until > now {
+            due.kept_until = due.kept_until.max(Some(until));
+            is_certain |= inhibitor.is_certain;
+        }
+    }
+
+    // Under an inhibitor that may not fire, the alert is not reported as due. Another exporter can then end it.
+    if due.kept_until.is_some() && due.is_past(check, now) {
+        due.is_confirmed = is_certain;
+    }
+}
+
+/// Forgets an ended alert once Alertmanager has had the time to send its end. Makes it due again if that end would be lost.
+fn follow_pending_end(
+    tracked: &mut CheckAlerts,
+    key: &AlertKey,
+    inhibitors: &[Inhibitor],
+    now: MonotonicTime,
+) {
+    let Some(pending) = tracked.pending_ends.get_mut(key) else { return };
+    if inhibitors.is_empty() {
+        let (severity, _) = key;
+        if now.duration_since(pending.uninhibited_since) > find_group_interval(*severity) + DELIVERY_TIME {
+            tracked.pending_ends.remove(key);
+        }
+        return;
+    }
+    pending.uninhibited_since = now;
+
+    let last_chance = pending.ended_at.plus(MAX_INHIBITED_END).max(now.plus(EXTRA_TIME_OF_CAUSE));
+    let is_lost = inhibitors.iter().any(|inhibitor| inhibitor.is_certain && inhibitor.ends_at > last_chance);
+    if !is_lost || !are_ending(inhibitors) || tracked.is_unknown {
+        return;
+    }
+
+    let Some(pending) = tracked.pending_ends.remove(key) else { return };
+    tracked.ended.remove(key);
+    tracked.due.insert(key.clone(), DueAlert { repeats_end: true, ..pending.alert });
+}
+
+/// Whether the problems of all these alerts are over.
+fn are_ending(inhibitors: &[Inhibitor]) -> bool {
+    inhibitors.iter().all(|inhibitor| !inhibitor.has_problem)
+}

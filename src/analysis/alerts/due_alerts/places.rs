@@ -1,0 +1,45 @@
+//! Assigns the findings of a check to the places of its alerts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::alerts::alert::AlertPlace;
+use crate::alerts::carried_findings::CarriedFindings;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::Finding;
+use rce_diagnosis::checks::CheckResult;
+
+/// Maximum number of alerts of a check. One that concerns more places still fires.
+const MAX_PLACES: usize = 200;
+
+/// The findings of one check in one poll.
+#[derive(Default)]
+pub(super) struct Places<'a> {
+    /// The finding that speaks for each place.
+    pub(super) findings: BTreeMap<AlertPlace, &'a Finding>,
+    /// The places whose problem this poll shows. The findings of the others are carried.
+    pub(super) observed: BTreeSet<AlertPlace>,
+}
+
+/// Returns the first finding of each place, or the one that guards the last copy of some keys.
+pub(super) fn group_by_place<'a>(
+    result: &'a CheckResult,
+    carried: &CarriedFindings,
+    view: &ClusterView,
+) -> Places<'a> {
+    let mut places = Places::default();
+    for finding in result.state.findings() {
+        let place = AlertPlace::from_finding(result.check, finding, view);
+        if !carried.contains(result.check.code, finding) {
+            places.observed.insert(place.clone());
+        }
+
+        let first = places.findings.entry(place).or_insert(finding);
+        if finding.guards_last_copy && !first.guards_last_copy {
+            *first = finding;
+        }
+        if places.findings.len() == MAX_PLACES {
+            break;
+        }
+    }
+    places
+}

@@ -1,0 +1,85 @@
+//! Which alert inhibits which in Alertmanager. The routes are generated from these facts, and the exporter times its alerts by them.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use crate::checks::{CHECKS, Check};
+use rce_cluster::model::finding::Severity;
+
+/// For how long an exporter without its state file continues the alerts of an earlier one. The rules read that far back.
+pub const LONGEST_HANDOVER: Duration = Duration::from_secs(6 * 3600);
+
+/// The labels of an alert that decide about inhibition.
+#[derive(Clone, Copy)]
+pub struct AlertLabels<'a> {
+    pub check: &'a Check,
+    /// The configured severity.
+    pub severity: Severity,
+    /// Empty if the alert concerns no single shard.
+    pub shard: &'a str,
+}
+
+impl AlertLabels<'_> {
+    /// Whether the generated rules of Alertmanager let this alert inhibit another one of its cluster.
+    pub fn inhibits(self, target: AlertLabels<'_>) -> bool {
+        let is_urgent_enough = if target.check.severity == Severity::P1 {
+            self.severity == Severity::P1
+        } else {
+            self.severity != Severity::P3 && target.severity != Severity::P1
+        };
+        if !is_urgent_enough {
+            return false;
+        }
+
+        if self.check.alerting.inhibits.contains(&target.check.code) {
+            return self.shard == target.shard;
+        }
+        self.check.explains_finding(self.shard, target.check, target.shard)
+    }
+}
+
+/// The checks whose alerts can inhibit those of a check.
+pub fn list_inhibiting_checks(target: &Check) -> &'static [&'static Check] {
+    static BY_CODE: LazyLock<BTreeMap<&str, Vec<&Check>>> = LazyLock::new(|| {
+        let mut by_code = BTreeMap::new();
+        for target in CHECKS {
+            let causes = CHECKS.into_iter().filter(|cause| cause.can_inhibit(target));
+            by_code.insert(target.code, causes.collect());
+        }
+        by_code
+    });
+    BY_CODE.get(target.code).map_or(&[], Vec::as_slice)
+}
+
+/// All checks, each after those that can inhibit it.
+pub fn list_causes_first() -> &'static [&'static Check] {
+    static ORDER: LazyLock<Vec<&Check>> = LazyLock::new(|| {
+        let mut checks = Vec::new();
+        for check in CHECKS {
+            add_after_causes(check, &mut checks);
+        }
+        checks
+    });
+    &ORDER
+}
+
+fn add_after_causes(check: &'static Check, checks: &mut Vec<&'static Check>) {
+    if checks.iter().any(|known| known.is(check)) {
+        return;
+    }
+
+    for cause in list_inhibiting_checks(check) {
+        add_after_causes(cause, checks);
+    }
+    checks.push(check);
+}
+
+/// The `group_interval` of the route for a priority. Alertmanager sends the end of an alert within this time.
+pub fn find_group_interval(severity: Severity) -> Duration {
+    match severity {
+        Severity::P1 => Duration::from_secs(60),
+        Severity::P2 => Duration::from_secs(300),
+        Severity::P3 => Duration::from_secs(3600),
+    }
+}

@@ -1,0 +1,137 @@
+//! The expressions of the alerts of the checks. In their templates, `SERIES` stands for the decisions of the exporters.
+
+use std::time::Duration;
+
+use itertools::Itertools;
+
+use super::format_duration;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::{AlertRules, CHECKS, Check, LONGEST_HANDOVER, list_inhibiting_checks};
+
+/// The labels by which the alerts of a cluster are routed.
+const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";
+
+/// The expression of an ordinary alert.
+const IS_DUE: &str = "max by (ALERT_LABELS) (DECISIONSWHILE_INHIBITED) == 1";
+
+/// The last decision in each series. The 0 of a series that is gone stands inside the subquery, so that its alert cannot return.
+/// `1*` removes the name of the metric, which that 0 lacks, too.
+const DECISIONS: &str = "last_over_time(SERIES[40s])
+            or last_over_time((1*SERIES or 0*last_over_time(SERIES[WINDOW])
+              and on (redis_cluster) ANY_END)[WINDOW:15s])";
+
+/// The 0 that ends a P1 of another exporter. Its series is not new, because the first polls of an exporter can miss a problem. So a
+/// P1 also ends after its symptoms, and none of them is sent alone.
+const SETTLED_END: &str = "(SERIES == 0 and SERIES offset 1m)";
+
+/// The last decisions of a check that takes no part in inhibition. Its alert mutes nothing, so it may outlast its exporter.
+const PLAIN_DECISIONS: &str = "last_over_time(SERIES[40s])
+            or last_over_time(max by (ALERT_LABELS) (SERIES)[WINDOW:15s])";
+
+/// Keeps an alert from expiring while Alertmanager would drop its end. A ruler without `ALERTS` loses only that.
+const WHILE_INHIBITED: &str = r#"
+            or ALERTS{check="CODE"} and on (redis_cluster) ALERTS{check=~"CAUSES"} unless on (redis_cluster) SERIES == 0"#;
+
+/// The expression of an alert about dead shards. `topk` prefers the newest alias to the exporter's own name, and leaves one series
+/// for each name, so the join cannot fail.
+const ALIAS_EXPRESSION: &str = r#"# An exporter that has never seen a shard alive names it by an alias. The join restores the name that other exporters use.
+        expr: |
+          max by (ALERT_LABELS) (label_replace(DECISIONS, "alias", "$1", "redis_shard", "(.*)")
+            * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[HANDOVER])
+              or label_replace(last_over_time(SERIES[LONGER_WINDOW]), "alias", "$1", "redis_shard", "(.*)")) ^ 0WHILE_INHIBITED) == 1"#;
+
+/// The expression of an alert that shares its page. Its label must outlast the alert, which would otherwise begin again without it.
+const RELATED_EXPRESSION: &str = r#"# The label related_check lets Alertmanager send one page for this alert and that of OTHER_CODE in the same shard.
+        expr: |
+          (IS_DUE)
+          * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
+            label_replace(last_over_time(rediscluster_finding{check="OTHER_CODE",redis_shard!=""}[LONGER_WINDOW]), "related_check", "$1", "check", "(.*)")
+            or ALERTS{check="CODE",related_check="OTHER_CODE"}
+            or on (redis_cluster, redis_shard) (last_over_time(SERIES[WINDOW]) or ALERTS{check="CODE"}))"#;
+
+/// The expression of an alert that can report planned work.
+const PLANNED_EXPRESSION: &str = r#"# First without planned work, then with it: the alert has the label planned only if no exporter reports anything else.
+        expr: |
+          max by (ALERT_LABELS) (last_over_time(SERIES[40s])
+              unless ignoring (redis_owner, redis_environment) last_over_time(rediscluster_alert_planned{check="CODE"}[40s]) == 1
+            or last_over_time(max by (ALERT_LABELS) (SERIES
+              unless ignoring (redis_owner, redis_environment) rediscluster_alert_planned{check="CODE"} == 1)[WINDOW:15s])) == 1
+          or ignoring (planned) label_replace(
+            IS_DUE,
+            "planned", "true", "check", ".*")"#;
+
+/// The expression of an alert on which all exporters must agree.
+const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
+        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
+        # The label together needs all exporters that have the gauge.
+        expr: |
+          max by (CLUSTER_LABELS,check,priority,severity) (
+            last_over_time(SERIES[10m])
+            and on (CLUSTER_LABELS,priority) (max_over_time(SERIES[90s]) == 1
+              or on (redis_cluster) last_over_time(SERIES[10m])))
+          * on (redis_cluster) group_left (together) (
+            label_replace(min by (redis_cluster) (last_over_time(rediscluster_unreachable_together[90s])
+              or on (redis_cluster) last_over_time(rediscluster_unreachable_together[10m])) == 1, "together", "true", "", "")
+            or on (redis_cluster) group by (redis_cluster) (last_over_time(SERIES[10m]))) == 1
+          unless on (redis_cluster) (
+            max without (redis_owner, redis_environment, priority, severity) (last_over_time(SERIES[2m])) == 0
+            or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (SERIES))[10m:15s]) == 0
+              unless on (redis_cluster) SERIES == 1
+            or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
+
+/// How long an alert goes on without a decision: enough for a restart and a hold of half this time.
+const BRIDGED_TIME: Duration = Duration::from_secs(600);
+
+/// The longest hold that is bridged when a restarted exporter counts it again. Longer ones would make each evaluation read
+/// hours of samples, and only tickets have them.
+const LONGEST_BRIDGED_HOLD: Duration = Duration::from_secs(3600);
+
+/// Formats the key `expr` of the rule of a check, with a comment before it if the expression is unusual.
+pub(super) fn format_expression(check: &Check) -> String {
+    let template = match check.alerting {
+        AlertRules { needs_all_exporters: true, .. } => UNREACHABLE_EXPRESSION,
+        AlertRules { shares_page_with: Some(_), .. } => RELATED_EXPRESSION,
+        AlertRules { reports_planned_work: true, .. } => PLANNED_EXPRESSION,
+        AlertRules { follows_shard_alias: true, .. } => ALIAS_EXPRESSION,
+        _ => "expr: |\n          IS_DUE",
+    };
+
+    let causes = list_inhibiting_checks(check).iter().map(|cause| cause.code).join("|");
+    let while_inhibited = if causes.is_empty() { "" } else { WHILE_INHIBITED };
+    let has_inhibition = !causes.is_empty() || CHECKS.into_iter().any(|other| check.can_inhibit(other));
+    let decisions = if has_inhibition { DECISIONS } else { PLAIN_DECISIONS };
+    let any_end = if check.severity == Severity::P1 { SETTLED_END } else { "SERIES == 0" };
+
+    template
+        .replace("IS_DUE", IS_DUE)
+        .replace("DECISIONS", decisions)
+        .replace("ANY_END", any_end)
+        .replace("WHILE_INHIBITED", while_inhibited)
+        .replace("CAUSES", &causes)
+        .replace("ALERT_LABELS", "CLUSTER_LABELS,redis_shard,redis_node,check,priority,severity")
+        .replace("CLUSTER_LABELS", CLUSTER_LABELS)
+        .replace("SERIES", "rediscluster_alert{check=\"CODE\"}")
+        .replace("OTHER_CODE", check.alerting.shares_page_with.unwrap_or_default())
+        .replace("CODE", check.code)
+        .replace("HANDOVER", &format_duration(LONGEST_HANDOVER))
+        .replace("LONGER_WINDOW", &format_duration(bridged_time(check) + BRIDGED_TIME / 2))
+        .replace("WINDOW", &format_duration(bridged_time(check)))
+}
+
+/// How long the alert of a check goes on without a decision.
+fn bridged_time(check: &Check) -> Duration {
+    let adds_hold = check.hold > BRIDGED_TIME / 2 && check.hold <= LONGEST_BRIDGED_HOLD;
+    if adds_hold { BRIDGED_TIME + check.hold } else { BRIDGED_TIME }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_alerts_but_tickets_survive_a_restart_of_five_minutes() {
+        for check in CHECKS.into_iter().filter(|check| check.severity != Severity::P3) {
+            assert!(bridged_time(check) >= check.hold + Duration::from_secs(300), "{}", check.code);
+        }
+    }
+}
