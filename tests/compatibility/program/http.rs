@@ -78,7 +78,7 @@ fn released_routes_respond_with_the_same_json_keys() {
 }
 
 /// Labels whose values depend on the cluster. All other labels have values that the exporter defines.
-const LABELS_OF_CLUSTERS: [&str; 11] = [
+const LABELS_OF_CLUSTERS: [&str; 14] = [
     "redis_cluster",
     "redis_node",
     "redis_shard",
@@ -90,6 +90,9 @@ const LABELS_OF_CLUSTERS: [&str; 11] = [
     "version",
     "revision",
     "instruction",
+    "headline",
+    "first_step",
+    "position",
 ];
 
 /// Type, name, and labels of a series. Labels that depend on the cluster have no value.

@@ -79,11 +79,9 @@ fn handshake_with_a_live_member_is_no_ghost() {
 
 #[test]
 fn alias_of_a_dead_shard_is_its_name_in_an_exporter_without_history() {
-    // By default, a simulated shard has the id of its primary.
-    let healthy = || healthy().renamed(7);
     let fail = |cluster: Cluster, name| cluster.kill(name).seen_by_all(name, FailureFlag::Fail);
     let dead_shard = fail(fail(healthy(), "m1"), "r1");
-    let replaced_primary = fail(healthy().promote("r1"), "m1");
+    let replaced_primary = fail(healthy(), "m1").promote("r1");
 
     for cluster in [dead_shard, replaced_primary] {
         let mut analyzer = Analyzer::new();
