@@ -77,7 +77,10 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
     for (at, query) in queries {
         // Annotations have a step of their own.
         let query = &query.replace("[$__interval]", "[1m]");
-        let is_brief = is_about_events(query) || at.contains("stalls B") || at.contains("Time left");
+        // A ratio of the last minute has no value without requests, and the last two recorded scrapes can have the same counters.
+        let needs_requests = query.contains("[2m:1m]") && (query.contains(" / ") || query.contains("> 0"));
+        let is_brief =
+            needs_requests || is_about_events(query) || at.contains("stalls B") || at.contains("Time left");
         let query = if is_brief { &format!("max_over_time(({query})[5m:15s])") } else { query };
         let of_any_node =
             nodes.iter().map(|node| format!("group({})", fill_in(query, node))).dedup().join(" or ");
