@@ -6,7 +6,7 @@ use itertools::Itertools;
 
 use super::format_duration;
 use rce_cluster::model::finding::Severity;
-use rce_diagnosis::checks::{AlertRules, CHECKS, Check, LONGEST_HANDOVER, list_inhibiting_checks};
+use rce_diagnosis::checks::{AlertRules, CHECKS, Check, MAX_INHERITED_AGE, list_inhibiting_checks};
 
 /// The labels by which the alerts of a cluster are routed.
 const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";
@@ -37,7 +37,7 @@ const WHILE_INHIBITED: &str = r#"
 const ALIAS_EXPRESSION: &str = r#"# An exporter that has never seen a shard alive names it by an alias. The join restores the name that other exporters use.
         expr: |
           max by (ALERT_LABELS) (label_replace(DECISIONS, "alias", "$1", "redis_shard", "(.*)")
-            * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[HANDOVER])
+            * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[INHERITED_AGE])
               or label_replace(last_over_time(SERIES[LONGER_WINDOW]), "alias", "$1", "redis_shard", "(.*)")) ^ 0WHILE_INHIBITED) == 1"#;
 
 /// The expression of an alert that shares its page. Its label must outlast the alert, which would otherwise begin again without it.
@@ -113,7 +113,7 @@ pub(super) fn format_expression(check: &Check) -> String {
         .replace("SERIES", "rediscluster_alert{check=\"CODE\"}")
         .replace("OTHER_CODE", check.alerting.shares_page_with.unwrap_or_default())
         .replace("CODE", check.code)
-        .replace("HANDOVER", &format_duration(LONGEST_HANDOVER))
+        .replace("INHERITED_AGE", &format_duration(MAX_INHERITED_AGE))
         .replace("LONGER_WINDOW", &format_duration(bridged_time(check) + BRIDGED_TIME / 2))
         .replace("WINDOW", &format_duration(bridged_time(check)))
 }

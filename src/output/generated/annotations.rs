@@ -3,7 +3,7 @@
 //! The PrometheusRule repeats them for each alert, and `kubectl apply` allows it 256 KiB.
 
 use super::format_duration;
-use rce_diagnosis::checks::LONGEST_HANDOVER;
+use rce_diagnosis::checks::MAX_INHERITED_AGE;
 
 /// The annotations that all alerts share. The text for rulers that cannot query recommends no change: whether one is safe depends on
 /// the situation. All parts use `first`, so that they are from the same exporter.
@@ -39,7 +39,7 @@ const FIND_TEXT: &str = "{{ with query (printf `rediscluster_alert_text{MATCHERS
 /// Extends the query for a text by that of an exporter which names the shard by its alias. The fifth value is the query so far.
 const OR_BY_ALIAS: &str = r#"
               | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
-              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[HANDOVER]), "redis_shard", "$1", "alias", "(.*)")`
+              last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[INHERITED_AGE]), "redis_shard", "$1", "alias", "(.*)")`
               VALUES"#;
 
 const MATCHERS: &str = "redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q";
@@ -97,7 +97,7 @@ fn fill_in(headline: &str, before_finding: &str, before_text: &str, or_by_alias:
         .replace("BEFORE_TEXT", before_text)
         .replace("FIND_TEXT", FIND_TEXT)
         .replace("OR_BY_ALIAS", or_by_alias)
-        .replace("HANDOVER", &format_duration(LONGEST_HANDOVER))
+        .replace("INHERITED_AGE", &format_duration(MAX_INHERITED_AGE))
         .replace("MATCHERS", MATCHERS)
         .replace("VALUES", VALUES)
         .replace("EXPORTER", EXPORTER_URL)

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::check_alerts::AlertsByCheck;
 use super::inhibitors::{Inhibitor, Unexplained};
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{Check, LONGEST_HANDOVER, list_causes_first, list_inhibiting_checks};
+use rce_diagnosis::checks::{Check, MAX_INHERITED_AGE, list_causes_first, list_inhibiting_checks};
 
 /// The time in which an exporter finds the problems that began before its start.
 const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);
@@ -29,7 +29,7 @@ pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[Unexplain
             let matters = tracked.keeps_forgotten || !has_begun_after(checks, cause, forgotten_at);
             has_cause |= matters && may_go_on(checks, cause, now);
         }
-        let longest = if has_cause { LONGEST_HANDOVER } else { TIME_TO_FIND_CAUSE };
+        let longest = if has_cause { MAX_INHERITED_AGE } else { TIME_TO_FIND_CAUSE };
 
         // A forgotten alert must not inhibit a new one. The message about a new alert of the same check takes over its incident.
         let is_in_the_way =

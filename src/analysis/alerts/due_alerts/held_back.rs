@@ -1,4 +1,4 @@
-//! Decides which alerts do not begin, because the alert of their cause tells the same fault. No P1 by default is held back.
+//! Decides which alerts do not begin, because the alert of their cause reports the same fault. No P1 by default is held back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -42,8 +42,9 @@ pub(super) fn list_places(
 
         let labels = to_labels(result.check, &key);
         let named_cause = find_named_cause(checks, finding, result.severity);
-        let is_told = named_cause.is_some_and(|cause| is_told_in_shard(checks, cause, labels.shard, now));
-        if is_told || (dead_shards.contains(labels.shard) && may_escape_inhibition(checks, labels)) {
+        let is_reported =
+            named_cause.is_some_and(|cause| is_reported_in_shard(checks, cause, labels.shard, now));
+        if is_reported || (dead_shards.contains(labels.shard) && may_escape_inhibition(checks, labels)) {
             held_back.insert(place.clone(), HeldBack::CauseIsDue);
             continue;
         }
@@ -75,7 +76,7 @@ fn find_named_cause(checks: &AlertsByCheck, finding: &Finding, severity: Severit
 }
 
 /// Whether an alert reports the problem of this check in a shard: its own alert, or that of its cause.
-fn is_told_in_shard(checks: &AlertsByCheck, check: &Check, shard: &str, now: MonotonicTime) -> bool {
+fn is_reported_in_shard(checks: &AlertsByCheck, check: &Check, shard: &str, now: MonotonicTime) -> bool {
     let Some(tracked) = checks.get(check.code) else { return false };
     if tracked.is_unknown {
         return false;

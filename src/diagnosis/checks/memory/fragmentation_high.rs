@@ -67,7 +67,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     if wasted <= least {
         return Clear;
     }
-    let (wasted, least, used) = (wasted as u64, least as u64, used as u64);
+
+    let wasted = wasted as u64;
+    let least = least as u64;
+    let used = used as u64;
+
     let split = WastedMemory::from_info(node, wasted, scripts);
     let cause = split.find_cause(context, node);
     let headline = format!(

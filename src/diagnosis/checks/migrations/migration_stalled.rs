@@ -10,7 +10,7 @@
 //! - an atomic migration failed or is silent (`failed`, `silent`; see the modules `atomic` and `unlisted`). Its source still
 //!   serves the slots.
 //!
-//! The second sentence names the last failed `MIGRATE`, or says that nobody drives the migration (see `migrate_calls`).
+//! The second sentence names the last failed `MIGRATE`, or states that nobody drives the migration (see `migrate_calls`).
 //!
 //! A resharding opens and closes a slot on both nodes within milliseconds. So a slot that is open on one node must have been
 //! so in the previous poll, too, if there was one. How long slots have been open is known from the second poll on.

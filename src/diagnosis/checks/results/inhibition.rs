@@ -8,7 +8,7 @@ use crate::checks::{CHECKS, Check};
 use rce_cluster::model::finding::Severity;
 
 /// For how long an exporter without its state file continues the alerts of an earlier one. The rules read that far back.
-pub const LONGEST_HANDOVER: Duration = Duration::from_secs(6 * 3600);
+pub const MAX_INHERITED_AGE: Duration = Duration::from_secs(6 * 3600);
 
 /// The labels of an alert that decide about inhibition.
 #[derive(Clone, Copy)]
