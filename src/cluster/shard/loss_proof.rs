@@ -4,13 +4,9 @@
 
 use std::fmt;
 
-use super::{DELETING_COMMANDS, FLUSHES, is_most_lost};
+use super::{FLUSHES, count_keys_at_start, has_imported_keys, is_most_lost};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::persistence::Persistence;
-
-/// The commands that a node runs when keys arrive in a migration.
-const IMPORTING_COMMANDS: [&str; 3] = ["restore-asking", "cluster|syncslots", "cluster|migration"];
 
 /// Seconds within which two servers count as started together.
 const SAME_START: u64 = 5;
@@ -105,11 +101,6 @@ pub fn has_more_flushes(primary: &Member, node: &Member, flushes: u64) -> Option
     is_comparable.then(|| primary.count_calls(&FLUSHES) > flushes)
 }
 
-/// Whether a migration has brought keys to a node since its start.
-pub fn has_imported_keys(node: &Member) -> bool {
-    node.count_calls(&IMPORTING_COMMANDS) > 0
-}
-
 /// Whether no keys can have changed their owner within so many seconds, because no owner has got any from another node.
 pub fn has_no_key_moved(view: &ClusterView, seconds: f64) -> bool {
     view.owners().all(|owner| {
@@ -117,31 +108,6 @@ pub fn has_no_key_moved(view: &ClusterView, seconds: f64) -> bool {
             read_uptime(owner).is_some_and(|uptime| uptime as f64 > seconds) && has_all_counts(owner);
         has_counted && !was_replica(owner) && !has_imported_keys(owner)
     })
-}
-
-/// Whether the keys that a node has in the slots of others are from a file, and so can be of any age.
-pub fn has_orphans_from_file(node: &Member) -> bool {
-    let has_dropped_slots = node.count_calls(&["cluster|delslots", "cluster|delslotsrange"]) > 0;
-    node.keys() > Some(0)
-        && count_keys_at_start(node) != Some(0)
-        && !has_imported_keys(node)
-        && !has_dropped_slots
-}
-
-/// The keys in the file that a server has loaded, with the expired ones; `None` if its reply does not show that.
-fn count_keys_at_start(node: &Member) -> Option<u64> {
-    let snapshot = node.snapshot_with_info().filter(|_| !node.is_loading())?;
-    // The loaded keys leave out the commands of an AOF. Its base has no size only if there was no AOF to load.
-    if node.has_aof() && snapshot.unsigned("aof_base_size")? > 0 {
-        return None;
-    }
-    if let Some(keys) = snapshot.count_loaded_keys() {
-        return Some(keys.saturating_add(snapshot.unsigned("rdb_last_load_keys_expired").unwrap_or(0)));
-    }
-    // Redis 6.2 does not count them.
-    let has_had_none = node.keys() == Some(0) && node.count_calls(&DELETING_COMMANDS) == 0;
-    let saves_nothing = Persistence::from_snapshot(snapshot) == Some(Persistence::Nothing);
-    (has_had_none || saves_nothing || node.has_aof()).then_some(0)
 }
 
 /// Whether a process has neither given its keys to another node, nor got any from one.
