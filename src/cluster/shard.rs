@@ -39,7 +39,9 @@ pub use election::{
 pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub use histories::Histories;
 pub use liveness::{Liveness, find_liveness, is_serving};
-pub use loaded_keys::{count_keys_at_start, has_imported_keys, has_orphans_from_file};
+pub use loaded_keys::{
+    count_keys_at_start, has_imported_keys, has_orphans_from_file, has_started_without_file,
+};
 pub use loss_proof::{LossProof, SinceCopy, find_loss_proof, has_more_flushes, has_no_key_moved};
 pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use presence::Presence;

@@ -7,14 +7,12 @@
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
 //! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
-//! - How new the keys in its memory and its files are: the newest copy of a dead shard must serve.
 //! - The settings that steps change for a while: a later step sets them back, and `config_drift` reports those that stay.
 //! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
 //! - Its availability zone, which names the nodes that have failed together.
 //! - Whether its memory has grown suddenly. Reported by `memory_exhaustion`.
 
-mod copies;
 mod memory_growth;
 mod memory_surge;
 mod own_address;
@@ -27,8 +25,6 @@ use serde::{Deserialize, Serialize};
 
 use super::data_loss::{ClientWrites, LastWrites, LostWrites, Replicated, WriteHistory, update_last_writes};
 use super::settings::{EMERGENCY_VALUES, Outages};
-use copies::CopyHistory;
-pub use copies::{KeyCopies, KeyCopy};
 pub use memory_growth::Contents;
 use memory_growth::MemoryGrowth;
 use memory_surge::MemorySurge;
@@ -83,8 +79,6 @@ struct NodeState {
     memory: MemorySurge,
     #[serde(skip)]
     growth: MemoryGrowth,
-    #[serde(default)]
-    keys: CopyHistory,
 }
 
 /// How the last RDB save ended.
@@ -129,8 +123,6 @@ pub struct NodeStates {
     pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
     /// What primaries held before their memory last grew.
     pub memory_before_growth: BTreeMap<NodeId, Contents>,
-    /// The copies of the nodes that do not reply, of their replicas, and of primaries that continue an earlier history.
-    pub key_copies: BTreeMap<NodeId, KeyCopies>,
     /// The nodes that call themselves by the address which they had before a restart.
     pub with_old_address: BTreeSet<NodeId>,
     /// The last change of the settings that steps change for a while, by node and name.
@@ -154,7 +146,6 @@ impl NodeStateTracker {
             node.work.update(view, member, facts);
             node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
             node.has_old_address = update_own_address(&mut node.own_address, member);
-            node.keys.update(view, member);
             node.memory.update(member, view.polled_at);
             if let Some(replying) = view.replying_node(member.id) {
                 node.growth.update(replying);
@@ -212,10 +203,6 @@ impl NodeStateTracker {
             states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
             states.memory_before_growth.extend(node.growth.before.map(|(before, _)| (*id, before)));
             states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
-            let is_compared = view.member(*id).is_some_and(|it| {
-                !it.is_up() || it.was_promoted() || !view.primary_of(it).unwrap_or(it).is_up()
-            });
-            states.key_copies.extend(is_compared.then_some((*id, node.keys.copies)));
             states.with_old_address.extend(node.has_old_address.then_some(*id));
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));

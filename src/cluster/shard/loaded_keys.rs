@@ -39,3 +39,12 @@ pub fn count_keys_at_start(node: &Member) -> Option<u64> {
     let saves_nothing = Persistence::from_snapshot(snapshot) == Some(Persistence::Nothing);
     (has_had_none || saves_nothing || node.has_aof()).then_some(0)
 }
+
+/// Whether a server has started with neither keys nor the replication history of an RDB file.
+pub fn has_started_without_file(node: &Member) -> bool {
+    /// The highest `second_repl_offset` of a server that continues no earlier history.
+    const NO_HISTORY: u64 = 2;
+
+    let next_offset = node.replication().and_then(|own| own.second_offset);
+    count_keys_at_start(node) == Some(0) && next_offset.is_none_or(|offset| offset <= NO_HISTORY)
+}

@@ -52,13 +52,13 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "save-to-disk", assign_roles: |call| call.name_nodes("SAVING") },
     Procedure { name: SAVE_A_COPY, assign_roles: copies::save_copy },
     Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
+    Procedure { name: "ask-about-a-flush", assign_roles: |call| call.name_nodes("FLUSHED") },
     Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
     Procedure { name: HOLD_BACK_SYNCS, assign_roles: settings::hold_back_syncs },
     Procedure { name: ALLOW_SYNCS, assign_roles: settings::allow_syncs },
     Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
     Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
     Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
-    Procedure { name: "compare-copies", assign_roles: promotions::compare_copies },
     Procedure { name: "start-a-primary", assign_roles: returns::start_primary },
     Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
     Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
@@ -69,6 +69,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: PROMOTE, assign_roles: promotions::promote },
     Procedure { name: TAKE_OVER, assign_roles: promotions::take_over },
     Procedure { name: "hand-over", assign_roles: promotions::hand_over },
+    Procedure { name: "keep-the-last-copy", assign_roles: returns::keep_last_copy },
     Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
     Procedure { name: "close-an-open-slot", assign_roles: close_slots },
     Procedure { name: GIVE_UP, assign_roles: promotions::give_up_shard },
@@ -96,14 +97,10 @@ impl Procedure {
         let (kind, nodes, holders) = match self.name {
             SAVE_A_COPY => (EffectKind::Save, ids(role::RUNNING), Vec::new()),
             HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids(role::HOLDING)),
-            ALLOW_SYNCS => (
-                EffectKind::Release,
-                [role::KEEPER, role::RESCUED].map(ids).concat(),
-                [role::EMPTIED, role::HOLDING, role::IDLE].map(ids).concat(),
-            ),
-            RESTORE_KEYS => {
-                (EffectKind::Restore, [role::SAVED, role::UNDECIDED].map(ids).concat(), Vec::new())
+            ALLOW_SYNCS => {
+                (EffectKind::Release, ids(role::RESCUED), [role::HOLDING, role::IDLE].map(ids).concat())
             }
+            RESTORE_KEYS => (EffectKind::Restore, ids(role::UNDECIDED), Vec::new()),
             CHANGE_SETTING => {
                 (EffectKind::Setting, call.nodes(2).iter().map(|node| node.id).collect(), Vec::new())
             }
@@ -129,16 +126,12 @@ pub fn to_anchor(heading: &str) -> String {
 pub(super) struct Progress {
     /// The nodes of which there is a copy.
     pub(super) saved: BTreeSet<NodeId>,
-    /// The nodes whose keys are in a file of `repair save` that no step has restored yet.
+    /// The nodes whose keys are in a file of `repair save` that no step has offered to restore yet.
     pub(super) files: Vec<NodeId>,
-    /// The nodes whose own files were copied, and that no step has restored yet.
+    /// The nodes whose own files were copied, and that no step has offered to restore yet.
     pub(super) copied: Vec<NodeId>,
-    /// The nodes whose keys a rejoin has restored.
-    pub(super) restored: BTreeSet<NodeId>,
     /// The primaries whose slots are served without them.
     given_up: BTreeSet<NodeId>,
-    /// Those of them whose slots went to another shard, without their keys.
-    given_away: BTreeSet<NodeId>,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
     /// The nodes whose disk was repaired.
@@ -159,7 +152,6 @@ impl Progress {
             }
             HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role(role::HOLDING)),
             ALLOW_SYNCS => {
-                self.restored.extend(roles.nodes_with_role(role::KEEPER));
                 for id in roles.nodes_with_role(role::RESCUED) {
                     self.files.extend((!self.files.contains(id)).then_some(id));
                 }
@@ -169,10 +161,7 @@ impl Progress {
                     .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
             }
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
-            GIVE_UP => {
-                self.given_up.extend(ids);
-                self.given_away.extend(roles.nodes_with_role(role::GONE));
-            }
+            GIVE_UP => self.given_up.extend(ids),
             RESTORE_KEYS if !roles.nodes_with_role(role::TARGET).is_empty() => {
                 (self.files, self.copied) = Default::default();
             }

@@ -32,9 +32,6 @@ const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next
 /// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a later step can delete them.";
 
-/// Ends the step that restores the files of a node whose memory a rejoin may have rescued.
-const UNLESS_RESTORED: &str = "Leave out the copy of a node whose keys the rejoin has restored.";
-
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
 
@@ -153,8 +150,8 @@ impl<'a> StepList<'a> {
                 if effect.kind == EffectKind::Restore {
                     effect.files = filed.map(|node| placeholders::name_file(node, self.view)).collect();
                 }
-                if template.is_choice {
-                    reason = describe_stakes(&named, self.finding, self.view);
+                if template.is_choice && !effect.nodes.is_empty() {
+                    reason = describe_stakes(&named, self.finding, self.view).unwrap_or(reason);
                 }
             }
             self.add(template, &roles, &reason);
@@ -326,25 +323,24 @@ impl<'a> StepList<'a> {
                 && !node.owns_slots()
                 && !progress.is_running(primary, view)
                 && view.find_presence(primary) == Presence::Stopped;
-            let stays_owner =
-                primary.id == node.id && view.is_stopped(node) && view.followers(node.id).count() == 0;
-            progress.holding.contains(&primary.id) || stays_down || stays_owner
+            progress.holding.contains(&primary.id) || stays_down
         };
         let has_missed_deletion = self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id);
         is_returning && !has_missed_deletion && primaries.iter().all(is_harmless)
     }
 
-    /// Ends the list with the steps that restore keys from the copies, unless the runbook has done that.
-    pub(super) fn restore_copies(&mut self) {
+    /// Ends the list with the decision whether to restore its copies, unless the runbook has that decision.
+    pub(super) fn offer_restore(&mut self) {
         let Some(operation) = self.last_saving else { return };
         self.operation = operation;
+        self.has_ended = false;
+
         let (view, progress) = (self.view, &self.progress);
         let saved = progress.files.iter().chain(&progress.copied).find_map(|id| view.member(*id));
         let primaries = saved.map(|node| progress.find_next_primaries(node, view)).unwrap_or_default();
         let target = primaries.into_iter().find(|it| it.is_up() && !progress.saved.contains(&it.id));
         let roles = Finding::default().with_nodes(role::TARGET, target.or(view.any_replying_member()));
-        let is_second = progress.copied.iter().any(|id| progress.restored.contains(id));
-        self.call(RESTORE_KEYS, &[role::TARGET, NONE], &roles, if is_second { UNLESS_RESTORED } else { "" });
+        self.call(RESTORE_KEYS, &[role::TARGET, NONE], &roles, "");
     }
 }
 

@@ -55,7 +55,7 @@ pub(super) fn build_steps(
     }
     let mut list = StepList::new(check, finding, view, reader);
     list.add_all(&find_section(check, finding.situation).steps);
-    list.restore_copies();
+    list.offer_restore();
     let mut steps = list.steps;
     if view.is_pasted && (steps.is_empty() || list.first_dangerous.is_some()) {
         steps.retain(|step| list.first_dangerous.is_none_or(|first| step.operation < first));
@@ -84,7 +84,7 @@ pub(super) fn build_last_resort(
     let mut list = StepList::new(check, finding, view, reader);
     let text = if let Some((condition, templates)) = &section.last_resort {
         list.add_all(templates);
-        list.restore_copies();
+        list.offer_restore();
         placeholders::fill_in_text(condition, finding, view)
     } else {
         list.add_all(&section.steps);

@@ -6,8 +6,9 @@
 //!
 //! A process that keeps its slots loses keys only by commands, expiry and eviction, which are no loss. Keys that the server
 //! may evict do not count, because a cache refills. Neither do keys that expire within ten minutes, or that expired while their
-//! server was down.
+//! server was down. A new holder that has all writes of the old one has lost nothing either: see `continuity`.
 
+mod continuity;
 pub(super) mod facts;
 pub(super) mod moved_slots;
 mod restored_slots;
@@ -16,9 +17,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::position::Position;
 use crate::counters::Process;
 use crate::previous_poll::PreviousPoll;
+use continuity::LastReply;
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -27,7 +28,7 @@ use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::shard::{SinceCopy, find_loss_proof, is_loss, is_most_lost};
+use rce_cluster::shard::{has_started_without_file, is_loss, is_most_lost};
 
 /// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
 /// written again, or the application lives without them.
@@ -86,8 +87,8 @@ struct SlotOwner {
     total: u64,
     /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
     moved_in: i64,
-    #[serde(default)]
-    position: Option<Position>,
+    #[serde(flatten)]
+    last_reply: LastReply,
 }
 
 /// What held the keys.
@@ -192,7 +193,7 @@ impl DataLossTracker {
             replied_at: view.polled_at,
             moved_in: if open_loss.is_some() { moved_in } else { 0 },
             loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
-            position: Position::from_member(member, view.polled_at),
+            last_reply: LastReply::from_owner(view, member),
             keys,
             total,
         };
@@ -241,14 +242,9 @@ impl SlotOwner {
     ) -> Option<DataLoss> {
         let cause = match &self.holder {
             Holder::Process(before) if before.has_sent(snapshot) => return None,
-            // Clients have deleted the keys between its last reply and its save.
-            Holder::Process(_)
-                if snapshot.count_loaded_keys() > Some(0)
-                    && self.position.as_ref().is_some_and(|last| last.is_in_file_of(member)) =>
-            {
-                return None;
-            }
+            Holder::Process(_) if self.last_reply.is_in_files_of(member) => return None,
             Holder::Process(_) => LossCause::Restart,
+            Holder::PreviousPrimary(_) if self.last_reply.was_replicated_to(member) => return None,
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
         // One slot that has left meanwhile may have had all keys.
@@ -264,15 +260,22 @@ impl SlotOwner {
 }
 
 /// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
-/// before, if no earlier poll shows it. It counts only if the restart is proven to have lost them.
+/// before, if no earlier poll shows it. It counts only if the primary has loaded no file, or one that is older than the replica.
 fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<u64> {
     let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
-        let snapshot = replica.snapshot.as_deref()?;
-        let link = replica.link().filter(|link| !link.up && !replica.has_foreign_keys())?;
-        let since = SinceCopy { is_flushed: Some(false), ..SinceCopy::from_replies(primary, replica, None) };
-        let is_restarted = link.down_seconds? >= uptime && find_loss_proof(primary, since).is_some();
-        is_restarted.then(|| KeyCounts::from_snapshot(snapshot)).flatten()
+        let link = replica.link()?;
+        if link.up || link.down_seconds? < uptime || replica.has_foreign_keys() {
+            return None;
+        }
+
+        let copied = replica.replication()?;
+        let missing = copied.offset.and_then(|offset| primary.measure_missing(&copied.replid, offset));
+        let has_older_file = missing.is_some_and(|bytes| bytes > 0);
+        if !has_older_file && !has_started_without_file(primary) {
+            return None;
+        }
+        KeyCounts::from_snapshot(replica.snapshot.as_deref()?)
     });
     keys.map(|keys| keys.remaining_after(0.0)).max()
 }

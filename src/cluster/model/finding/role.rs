@@ -3,6 +3,9 @@
 /// The role of failed primaries whose slots are served without them, and that must not start with their old files.
 pub const ABANDONED: &str = "ABANDONED";
 
+/// The role of nodes that must come back before slots of their shards change.
+pub const ABSENT: &str = "ABSENT";
+
 /// The role of the replicas that the steps promote.
 pub const CHOSEN: &str = "CHOSEN";
 
@@ -51,19 +54,13 @@ pub const LOSER: &str = "LOSER";
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
 pub const LOST_KEYS: &str = "LOST_KEYS";
 
-/// The role of replicas whose keys may be newer or older than the RDB file of their stopped primary.
-pub const MAYBE_NEWER: &str = "MAYBE_NEWER";
-
 /// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
 pub const MISSED_DELETION: &str = "MISSED_DELETION";
-
-/// The role of nodes whose shard is proven to have lost its data. Their saved keys are restored without a decision.
-pub const MISSED_LOSS: &str = "MISSED_LOSS";
 
 /// The role of the node that a finding is about, by default the first of its subject.
 pub const NODE: &str = "NODE";
 
-/// The role of saved nodes whose shard has got all their writes. A restore would only bring back deleted keys.
+/// The role of saved nodes for whose keys the list has a decision of its own.
 pub const NOT_RESTORED: &str = "NOT_RESTORED";
 
 /// The role of a fragmented node on which active defragmentation is turned off.
@@ -77,6 +74,9 @@ pub const OWNER: &str = "OWNER";
 
 /// The word for the new pod of a node, which is not in the cluster yet.
 pub const POD: &str = "POD";
+
+/// The role of stopped primaries that stay stopped until a later poll shows whether their silent replica still runs.
+pub const POSTPONED: &str = "POSTPONED";
 
 /// The role of the primaries that the steps name, such as the primary of a replica.
 pub const PRIMARY: &str = "PRIMARY";
@@ -96,14 +96,8 @@ pub const REPLICA: &str = "REPLICA";
 /// The role of nodes whose keys a rejoin saves before a full sync deletes them.
 pub const RESCUED: &str = "RESCUED";
 
-/// The role of nodes whose shard can lose its data during the steps. Their saved keys are restored if that happens.
-pub const RESTORED_IF_LOST: &str = "RESTORED_IF_LOST";
-
 /// The role of nodes whose server runs or, in a finding about fragmentation, whose active defragmentation runs.
 pub const RUNNING: &str = "RUNNING";
-
-/// The role of nodes whose saved keys are restored without a decision.
-pub const SAVED: &str = "SAVED";
 
 /// The role of those nodes with the role [`UNSAVED`] for which there is no evidence, because the exporter has seen too little.
 pub const SAVED_IN_DOUBT: &str = "SAVED_IN_DOUBT";
@@ -120,7 +114,7 @@ pub const SOURCE: &str = "SOURCE";
 /// For each node with the role [`UNSAVED`], the figures by which a person decides on its restore. They follow the name of the node.
 pub const STAKES: &str = "STAKES";
 
-/// The role of stopped replicas that may have keys, and whose primary starts first from its RDB file.
+/// The role of stopped replicas whose stopped primary starts first.
 pub const STARTED_LATER: &str = "STARTED_LATER";
 
 /// The role of stopped primaries that start from their own files.

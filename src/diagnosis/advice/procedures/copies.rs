@@ -40,60 +40,67 @@ pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
     call.name_nodes("AWAY").with_nodes(role::SILENT, call.nodes_that_are(&[Silent]))
 }
 
-/// The first argument are the primaries that get the keys. If it is the only one, they have lost their data, and get the newest copy.
-/// Otherwise each copy is judged alone, and the second argument are the nodes that another list has saved.
+/// The first argument are the primaries that would get the keys. If it is the only one, they lack their data, so a backup is a source,
+/// too. The second argument are the nodes that another list has saved.
 pub(super) fn restore(call: &Call<'_>) -> Finding {
-    let (view, progress, is_loss_known) = (call.view, call.progress, call.arguments.len() == 1);
+    let view = call.view;
+    let progress = call.progress;
     let target = call.nodes(0).into_iter().find(|node| progress.is_running(node, view));
-    let find_all = |ids: &[NodeId]| ids.iter().filter_map(|id| view.member(*id)).collect_vec();
-    // The copies in the list of a group belong to other shards.
-    let takes_all = is_loss_known && call.finding.situation != situation::AWAY_TOGETHER;
-    let is_lost = |node: &Member| {
-        takes_all || call.has_role(node, role::MISSED_LOSS) || progress.given_away.contains(&node.id)
-    };
-    let files = find_all(&progress.files).into_iter().chain(call.nodes(1)).filter(|_| target.is_some());
-    let (saved, mut undecided): (Vec<_>, Vec<_>) = files.partition(|node| {
-        is_lost(node) || call.has_role(node, role::RESTORED_IF_LOST) || progress.given_up.contains(&node.id)
-    });
-    let saved = keep_newest(view, &saved);
-    undecided.retain(|node| !call.has_role(node, role::NOT_RESTORED));
-    let unless_lost =
-        |text| saved.iter().map(|it| String::from(if is_lost(it) { "" } else { text })).collect();
-    // Keys in memory are newer than files, unless their node has lost the keys.
-    let mut in_memory = [&saved[..], &undecided].concat();
-    in_memory.retain(|node| !call.has_role(node, role::LOST_KEYS));
-    let (mut lost, mut copied): (Vec<_>, Vec<_>) =
-        find_all(&progress.copied).into_iter().partition(|node| is_lost(node));
-    lost.retain(|node| {
-        !in_memory.iter().any(|it| is_lost(it) && (it.shard == node.shard || it.primary == Some(node.id)))
-    });
-    copied.retain(|node| {
-        !call.has_role(node, role::NOT_RESTORED) && in_memory.iter().all(|it| it.id != node.id)
-    });
-    let needs_server = !lost.is_empty() || (is_loss_known && (!takes_all || progress.files.is_empty()));
+
+    let mut filed = list_offered(call, &progress.files);
+    filed.extend(call.nodes(1));
+
+    // Keys in memory are newer than the files of the same node, unless it has lost the keys.
+    let mut copied = list_offered(call, &progress.copied);
+    copied.retain(|node| call.has_role(node, role::LOST_KEYS) || filed.iter().all(|it| it.id != node.id));
+
+    // The copies in the list of a group can belong to other shards.
+    let is_group = call.finding.situation == situation::AWAY_TOGETHER;
+    let offers_backup = call.arguments.len() == 1 && (is_group || filed.is_empty());
+    if offers_backup && !is_group {
+        copied.clear();
+    }
+
     Finding::default()
         .with_nodes(role::TARGET, target)
-        .with_words("REMARK", unless_lost("changes nothing without a loss"))
-        .with_words("OPTIONS", unless_lost("--if-lost"))
-        .with_nodes(role::SAVED, saved)
-        .with_nodes("RECEIVER", target.filter(|_| needs_server))
-        .with_nodes("ENTRY", target.filter(|_| !copied.is_empty()))
-        .with_nodes(role::UNDECIDED, undecided.iter().copied().chain(copied))
-        .with_nodes("FILED", undecided)
+        .with_nodes("RECEIVER", if offers_backup { target } else { None })
+        .with_nodes("ENTRY", if copied.is_empty() { None } else { target })
+        .with_nodes("FILED", keep_newest(view, &filed))
+        .with_nodes(role::UNDECIDED, filed.into_iter().chain(copied))
 }
 
-/// Leaves out the replicas of which another replica of the same primary has a newer copy.
+/// Those of the saved nodes whose copies the decision names. A primary that was started with its own files serves them already.
+fn list_offered<'a>(call: &Call<'a>, saved: &[NodeId]) -> Vec<&'a Member> {
+    let progress = call.progress;
+    let mut nodes = Vec::new();
+    for node in saved.iter().filter_map(|id| call.view.member(*id)) {
+        let serves_its_files = call.view.is_stopped(node)
+            && progress.returned.contains(&node.id)
+            && !progress.given_up.contains(&node.id)
+            && progress.find_next_primaries(node, call.view).iter().any(|primary| primary.id == node.id);
+        if !serves_its_files && !call.has_role(node, role::NOT_RESTORED) {
+            nodes.push(node);
+        }
+    }
+    nodes
+}
+
+/// Keeps only the best of the replicas of each primary. A restore overwrites nothing, so an older copy must not overtake that one.
 fn keep_newest<'a>(view: &ClusterView, nodes: &[&'a Member]) -> Vec<&'a Member> {
     let mut newest = nodes.to_vec();
     newest.retain(|node| {
-        let same = nodes.iter().copied().filter(|it| it.primary == node.primary && it.link().is_some());
-        node.link().is_none() || rank_replicas(view, same).first().is_some_and(|best| best.id == node.id)
+        let same = nodes.iter().copied().filter(|it| it.primary == node.primary);
+        node.primary.is_none() || rank_replicas(view, same).first().is_some_and(|best| best.id == node.id)
     });
     newest
 }
 
-/// The sentence with the known figures for the decision to restore the keys of these nodes; empty if there are none.
-pub(in crate::advice) fn describe_stakes(nodes: &[&Member], finding: &Finding, view: &ClusterView) -> String {
+/// The sentence with the known figures for the decision to restore the keys of these nodes; `None` if there are none.
+pub(in crate::advice) fn describe_stakes(
+    nodes: &[&Member],
+    finding: &Finding,
+    view: &ClusterView,
+) -> Option<String> {
     let mut parts = Vec::new();
     for (id, figures) in
         finding.nodes_with_role(role::UNSAVED).iter().zip(find_values(role::STAKES, finding, view))
@@ -101,5 +108,5 @@ pub(in crate::advice) fn describe_stakes(nodes: &[&Member], finding: &Finding, v
         let node = nodes.iter().take(MAX_NAMED_NODES).find(|node| node.id == *id && !figures.is_empty());
         parts.extend(node.map(|node| format!("{} {figures}", to_code(&node.label))));
     }
-    if parts.is_empty() { String::new() } else { parts.join("; ") + "." }
+    if parts.is_empty() { None } else { Some(parts.join("; ") + ".") }
 }

@@ -6,9 +6,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::Presence::{Connected, CutOff};
-use rce_cluster::shard::{
-    Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, find_root, rank_replicas,
-};
+use rce_cluster::shard::{Liveness, Votes, failover_candidates, find_liveness, find_root, rank_replicas};
 
 /// What the steps for a dead host state, and those that leave out the election.
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
@@ -28,11 +26,7 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
                 request.skips_election =
                     !can_elect(view, replica) || call.has_role(replica, role::UNELECTABLE);
             }
-            Some(primary) if primary.is_up() && !stated.skips_election => {
-                // A replica that does not reply is promoted after its return, so only the history shows what it has.
-                request.is_emptied = find_key_shortage(primary, replica).is_some()
-                    || (!replica.is_up() && call.has_role(primary, role::LOST_KEYS));
-            }
+            Some(primary) if primary.is_up() && !stated.skips_election => {}
             Some(primary) => request.is_blocked = primary.is_up() || primary.is_busy(),
             None => {}
         }
@@ -65,25 +59,6 @@ pub(super) fn take_over(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
-/// The argument are the primaries that the next step starts.
-pub(super) fn compare_copies(call: &Call<'_>) -> Finding {
-    let view = call.view;
-    let replicas = call.nodes(0).into_iter().flat_map(|primary| view.followers(primary.id));
-    let best = Vec::from_iter(call.nodes(0).into_iter().filter_map(|it| find_best_replica(it, view)));
-    let read_offset = |node: &Member| Some(node.replication()?.offset?.to_string());
-    let (mut running, away): (Vec<_>, Vec<_>) =
-        replicas.filter(|it| call.has_role(it, role::MAYBE_NEWER)).partition(|it| read_offset(it).is_some());
-    running.retain(|it| best.iter().any(|best| best.id == it.id));
-    let request = Request { skips_election: !Votes::from_working(view).has_quorum(), ..Request::PLAIN };
-    Finding::default()
-        .with_word("OPTIONS", request.to_flags().join(" "))
-        .with_words("OFFSET", running.iter().copied().filter_map(read_offset).collect())
-        .with_nodes(role::STARTING, away.iter().filter_map(|replica| view.primary_of(replica)))
-        .with_nodes("RIVAL", away)
-        .with_nodes("STOPPED", running.iter().filter_map(|replica| view.primary_of(replica)))
-        .with_nodes(role::RUNNING, running)
-}
-
 pub(super) fn hand_over(call: &Call<'_>) -> Finding {
     let blocked = call.nodes(0).into_iter().filter(|replica| !can_elect(call.view, replica));
     call.name_nodes(role::REPLICA).with_nodes("BLOCKED", blocked)
@@ -111,34 +86,34 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
             None => waiting.push(primary),
         }
     }
-    name_promotions(call, &replicas, GONE).with_nodes(role::SILENT, waiting).with_nodes("LONE", lone)
+
+    // Without votes on this side, the silent side may have the majority, and may serve its own clients.
+    let has_votes = replicas.iter().all(|replica| can_elect(view, replica));
+    let replaced = Vec::from_iter(replicas.iter().filter_map(|replica| view.primary_of(replica)));
+    let (replaceable, unreached) = if has_votes { (replaced, Vec::new()) } else { (Vec::new(), replaced) };
+
+    name_promotions(call, &replicas, GONE)
+        .with_nodes("REPLACEABLE", replaceable)
+        .with_nodes("UNREACHED", unreached)
+        .with_nodes(role::SILENT, waiting)
+        .with_nodes("LONE", lone)
 }
 
-/// The arguments are the replicas that may have the keys, best first, and the node or server that they would copy.
+/// The arguments are the replica that may have the keys, and the server outside the cluster that it would copy.
 pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
-    let (view, replicas, emptied) = (call.view, call.nodes(0), call.nodes(1));
-    let best = replicas.first().copied();
-    // A promotion would add the keys of the emptied node to the cluster, also outdated ones of another shard.
-    let is_ready = !emptied.iter().any(|node| node.is_up() && node.has_foreign_keys())
-        && best.is_some_and(|best| view.find_presence(best) == Connected && !best.is_primary());
-    let away = replicas.iter().copied().filter(|_| !is_ready);
+    let view = call.view;
+    let (ready, away): (Vec<_>, Vec<_>) =
+        call.nodes(0).into_iter().partition(|it| view.find_presence(it) == Connected && !it.is_primary());
+
     // Without votes the replica must wait, and the hold keeps its keys meanwhile.
-    let needs_hold = best.is_some_and(|best| !is_ready || !can_elect(view, best));
-    let is_member = !emptied.is_empty();
-    let returned = best.filter(|_| !is_ready && !is_member);
-    let cut_off = emptied.iter().copied().filter(|node| view.find_presence(node) == CutOff);
-    let roles = Finding::default()
-        .with_nodes(role::CHOSEN, best.filter(|_| is_ready))
-        .with_nodes("RETURNED", returned)
-        .with_nodes("REPLACED", returned.and_then(|replica| view.primary_of(replica)))
-        .with_nodes(role::RESCUED, away.clone().filter(|_| is_member))
-        .with_nodes(role::CUTOFF, cut_off.filter(|_| best.is_some() && !is_ready))
-        .with_nodes("AWAY", away);
-    match is_member {
-        true => roles.with_nodes(role::EMPTIED, emptied.into_iter().filter(|_| needs_hold)),
-        false => roles
-            .with_servers(role::EMPTIED, call.servers(1).iter().filter(|_| needs_hold).cloned().collect()),
-    }
+    let needs_hold = !away.is_empty() || ready.iter().any(|replica| !can_elect(view, replica));
+    let holding = if needs_hold { call.servers(1).to_vec() } else { Vec::new() };
+
+    Finding::default()
+        .with_nodes(role::CHOSEN, ready)
+        .with_nodes("REPLACED", away.iter().filter_map(|replica| view.primary_of(replica)))
+        .with_nodes("AWAY", away)
+        .with_servers(role::EMPTIED, holding)
 }
 
 /// A primary that an earlier step has started keeps its slots if that has worked, so its replicas are left alone.

@@ -7,7 +7,7 @@ use itertools::Itertools;
 use super::{Call, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
-use rce_cluster::shard::Presence::{CutOff, Silent, Stopped};
+use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut nodes = call.nodes(0);
@@ -103,6 +103,23 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
         .with_nodes(role::RESCUED, rescued)
         .with_nodes(role::HOLDING, holding)
+}
+
+/// The arguments are the nodes that may have the keys, best first, and the primary that lacks them.
+pub(super) fn keep_last_copy(call: &Call<'_>) -> Finding {
+    let emptied = call.nodes(1);
+    let cut_off = emptied.iter().copied().filter(|node| call.view.find_presence(node) == CutOff);
+
+    let mut unlinked = call.nodes_that_are(&[Connected]);
+    let can_hold = emptied.iter().all(|node| node.is_up()) && !call.view.facts.refuses("CONFIG SET");
+    if can_hold && emptied.iter().any(|node| node.has_replica_waiting_for_sync()) {
+        unlinked.clear();
+    }
+
+    call.name_nodes(role::RESCUED)
+        .with_nodes("UNLINKED", unlinked)
+        .with_nodes(role::CUTOFF, cut_off)
+        .with_nodes(role::EMPTIED, emptied)
 }
 
 /// Each node with each primary that it may copy, and that can hold back the sync.

@@ -46,28 +46,17 @@ fn list_primaries<'a>(call: &Call<'a>) -> Vec<&'a Member> {
     nodes.into_iter().sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id).collect()
 }
 
-/// The second argument are the nodes whose keys the hold protects, one for each primary. If an earlier step has saved a node to a
-/// file, its rejoin only renews that file, so that the list restores its keys once.
+/// The second argument are the nodes whose keys the hold protects, one for each primary.
 pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
-    let (mut idle, primaries) = (list_primaries(call), call.nodes(0));
-    let [mut keepers, mut emptied, mut rescued, mut holding] = [const { Vec::new() }; 4];
-    for (index, node) in call.nodes(1).into_iter().enumerate().filter(|_| !idle.is_empty()) {
-        let primary = primaries.get(index).or(primaries.last()).copied();
-        if call.has_role(node, role::MISSED_LOSS) && !call.progress.files.contains(&node.id) {
-            // The first node of a shard has its newest copy, and one rejoin saves all.
-            keepers.extend((keepers.is_empty() || primaries.len() > 1).then_some(node));
-            emptied.extend(primary.filter(|_| emptied.len() < keepers.len()));
-        } else {
-            rescued.push(node);
-            holding.extend(primary);
-        }
+    let mut idle = list_primaries(call);
+    let rescued = if idle.is_empty() { Vec::new() } else { call.nodes(1) };
+    if !rescued.is_empty() {
+        idle.clear();
     }
-    idle.retain(|_| keepers.is_empty() && rescued.is_empty());
-    let roles = Finding::default()
-        .with_nodes(role::KEEPER, keepers)
-        .with_nodes(role::EMPTIED, emptied)
-        .with_nodes(role::RESCUED, rescued)
-        .with_nodes(role::HOLDING, holding);
+
+    let primaries = call.nodes(0);
+    let holding = (0..rescued.len()).filter_map(|index| primaries.get(index).or(primaries.last()).copied());
+    let roles = Finding::default().with_nodes(role::HOLDING, holding).with_nodes(role::RESCUED, rescued);
     match call.servers(0) {
         [] => roles.with_nodes(role::IDLE, idle),
         servers => roles.with_servers(role::IDLE, servers.to_vec()),

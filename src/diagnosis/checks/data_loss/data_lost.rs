@@ -110,6 +110,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_nodes(role::WITHOUT_COPY, emptied)
         .with_nodes("SHARD", [owner].into_iter().chain(context.view.followers(owner.id)))
         .with_nodes(role::HOLDING, owner.has_hold().then_some(owner))
+        .with_word("KEYS_BEFORE", before)
         .with_nodes("SAVING", saves.then_some(owner))
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }
@@ -226,6 +227,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         .with_nodes(role::REPLICA, copies.iter().copied().filter(|member| member.is_up()))
         .with_nodes(role::SILENT, copies.iter().copied().filter(|member| !member.is_up()))
         .with_nodes(role::EMPTIED, emptied)
+        .with_word("KEYS_BEFORE", keys_before)
         .with_nodes(role::OWNER, owners)
 }
 

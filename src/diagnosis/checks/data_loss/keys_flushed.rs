@@ -90,6 +90,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
         .with_map("keys_before", shards.iter().map(|shard| (shard.owner, Count(shard.flush.keys))))
         .with_evidence("at", context.time(first.flush.emptied_at))
         .with_list("may_have_them", &holders)
+        .with_word("REMOVED", keys)
         .with_nodes(role::OWNER, owners.iter().copied())
         .with_nodes(
             if place == Place::SilentReplica { role::SILENT } else { "HOLDER" },

@@ -2,22 +2,25 @@
 //! since. The steps save such a node, also if the exporter has not seen enough to tell.
 
 mod losses;
-pub(super) mod newest;
-mod restores;
+pub(super) mod recovery;
+mod stakes;
 
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
     failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
-use crate::checks::node_states::was_seen_until_failure;
+use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
 use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, may_have_missed_deletion,
 };
 use rce_cluster::model::finding::Placeholder;
 use rce_cluster::model::persistence::Persistence;
-use rce_cluster::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_spare_copy};
+use rce_cluster::shard::{
+    KeyShortage, Presence, find_key_shortage, find_winner, has_started_without_file, is_spare_copy,
+};
+use recovery::{is_started_first, is_started_later};
 
 /// What a node that is down saved to disk when it failed; `None` if that was not seen.
 pub(in crate::checks) fn persistence_at_failure(
@@ -57,8 +60,8 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let position = |node: &&Member| std::ptr::from_ref(*node);
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
-    let replicas = nodes.iter().flat_map(|node| view.followers(node.id)).filter(|node| node.is_up());
-    nodes.extend(replicas.collect_vec());
+    let replicas = nodes.iter().flat_map(|node| view.followers(node.id));
+    nodes.extend(replicas.filter(|node| node.is_up() || is_started_later(context, node)).collect_vec());
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
     let mut holders: BTreeMap<&'static str, Vec<&Member>> = BTreeMap::new();
@@ -77,9 +80,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         }
     }
     let finding = if stakes.is_empty() { finding } else { finding.with_words(role::STAKES, stakes) };
-    let filled =
-        holders.into_iter().chain(newest::list_roles(context, &nodes)).filter(|(_, nodes)| !nodes.is_empty());
-    filled.fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
+    holders.into_iter().fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
 
 /// The roles that a node has in every finding that names it.
@@ -93,9 +94,20 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     }
     // The winner may be down, so that no split brain is reported.
     let is_loser = node.is_up() && node.owns_slots() && find_winner(view, node).is_some();
-    roles.extend((is_loser || may_have_last_copy(context, node)).then_some(role::UNSAVED));
-    roles.extend(has_lost_keys(context, node).then_some(role::LOST_KEYS));
-    roles.extend(restores::may_lose_slots_in_a_tie(view, node).then_some(role::RESTORED_IF_LOST));
+    let starts_later = is_started_later(context, node);
+    let starts_from_files = (starts_later || is_started_first(context, node))
+        && node.has_its_address()
+        && !has_no_keys_left(context, node);
+
+    if is_loser || starts_from_files || may_have_last_copy(context, node) {
+        roles.push(role::UNSAVED);
+    }
+    if starts_later {
+        roles.push(role::STARTED_LATER);
+    }
+    if has_lost_keys(context, node) {
+        roles.push(role::LOST_KEYS);
+    }
     roles
 }
 
@@ -103,9 +115,8 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
 fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
     let mut roles = vec![role::UNSAVED];
     roles.extend((judge_last_copy(context, node) == LastCopy::Unknown).then_some(role::SAVED_IN_DOUBT));
-    roles.extend(restores::choose_role(context, node));
     roles.extend(may_have_missed_deletion(context, node).then_some(role::MISSED_DELETION));
-    (roles, restores::describe_stakes(context, node))
+    (roles, stakes::describe_stakes(context, node))
 }
 
 /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
@@ -155,21 +166,32 @@ pub(in crate::checks) fn needs_protection(context: &Context<'_>, node: &Member) 
     copy == LastCopy::Probable || (copy == LastCopy::Unknown && node.is_primary())
 }
 
-/// The primary that is proven to have lost the keys of a replica, unless `data_lost` has the steps for that.
+/// The primary that may have lost the keys of a replica, unless `data_lost` has the steps for that.
 pub(in crate::checks) fn find_primary_with_loss<'a>(
     context: &Context<'a>,
     replica: &Member,
 ) -> Option<&'a Member> {
     let primary = context.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
-    let may_have_them = match replica.keys() {
-        Some(_) => find_key_shortage(primary, replica) == Some(KeyShortage::Emptied),
-        None => {
-            last_keys(context, replica.id) == NeverSeen
-                && !context.history.data_losses.contains_key(&primary.id)
-        }
+    let lacks_keys = if replica.keys().is_some() {
+        find_key_shortage(primary, replica) == Some(KeyShortage::Emptied)
+    } else {
+        last_keys(context, replica.id) == NeverSeen
+            && !context.history.data_losses.contains_key(&primary.id)
+            && has_started_empty_since_failure(context, primary, replica)
     };
-    (may_have_them && may_have_last_copy(context, replica) && losses::prove_loss(context, replica).is_some())
-        .then_some(primary)
+
+    (lacks_keys && may_have_last_copy(context, replica)).then_some(primary)
+}
+
+/// Whether a primary has started without a file, and a replica that is down has not copied it since.
+fn has_started_empty_since_failure(context: &Context<'_>, primary: &Member, replica: &Member) -> bool {
+    let Some(snapshot) = primary.snapshot_with_info() else { return false };
+    let is_later = match (snapshot.uptime_seconds(), seconds_since_last_reply(context, replica.id)) {
+        (Some(uptime), Some(silent)) => uptime as f64 <= silent.ceil(),
+        _ => snapshot.unsigned("sync_full") == Some(0),
+    };
+
+    is_later && has_started_without_file(primary)
 }
 
 fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
@@ -229,7 +251,7 @@ fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable
         }
-        _ if losses::prove_loss(context, primary).is_some() => LastCopy::Probable,
+        _ if losses::has_missed_reported_loss(context, primary) => LastCopy::Probable,
         _ => LastCopy::Unknown,
     }
 }

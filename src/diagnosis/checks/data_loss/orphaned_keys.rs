@@ -117,6 +117,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_evidence("last_counted", context.time(orphans.counted_at))
         .with_evidence("owned", member.slots.clone())
         .with_optional_evidence("found_in", found_in.non_empty())
+        .with_word("ORPHANS", keys)
         .with_evidence("slots_have_owner", true);
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));

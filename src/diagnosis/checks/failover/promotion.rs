@@ -11,6 +11,9 @@ use rce_cluster::shard::{
 /// Seconds by which the last pongs of two nodes differ although both failed together.
 const PONG_SPREAD: f64 = 5.0;
 
+/// The default of `repl-ping-replica-period`: a link that works is idle for at most so many seconds.
+const PING_PERIOD: u64 = 10;
+
 /// The replicas of a failed primary that reply and could be promoted. Promoting one without keys would lose those of its
 /// primary: these are left out.
 #[derive(Default)]
@@ -102,7 +105,10 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
 pub(in crate::checks) fn has_missed_writes(context: &Context<'_>, node: &Member, primary: &Member) -> bool {
     // A replica that is cut off still reports its link as up.
     let silent = seconds_since_any_pong(context, node.id).filter(|_| node.flagged_by > 0).unwrap_or(0.0);
-    let away = silent.max(node.link().and_then(|link| link.down_seconds).unwrap_or(0) as f64);
+    let down = node.link().and_then(|link| link.down_seconds).unwrap_or(0);
+    let idle = node.link().and_then(|link| link.last_io_seconds).unwrap_or(0);
+    let away = silent.max(down.max(idle.saturating_sub(PING_PERIOD)) as f64);
+
     node.is_loading()
         || context.view.is_stopped(node)
         || node.link().is_some_and(|link| link.has_never_been_up)

@@ -9,7 +9,7 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::counter_rates::Counter;
 use rce_trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
 use rce_trackers::failover::FailedHandovers;
-use rce_trackers::node_states::{Contents, KeyCopies, Work};
+use rce_trackers::node_states::{Contents, Work};
 use rce_trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -63,12 +63,6 @@ pub(in crate::checks) fn last_keys(context: &Context<'_>, id: NodeId) -> Remembe
         context,
         context.history.key_histories.get(&id).map(|history| (history.keys, history.replied_at)),
     )
-}
-
-/// How new the keys of a node were at its last reply. They are listed only for nodes whose copies the steps compare.
-pub(in crate::checks) fn key_copies(context: &Context<'_>, id: NodeId) -> Remembered<KeyCopies> {
-    let replied_at = context.history.key_histories.get(&id).map(|history| history.replied_at);
-    remember(context, context.history.times.nodes.key_copies.get(&id).copied().zip(replied_at))
 }
 
 /// The last time that a node lost most of its keys, unless they are back.

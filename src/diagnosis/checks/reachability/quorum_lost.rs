@@ -128,7 +128,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
             Recovery::Promote(replica) => to_promote.push(replica),
             // Another server has its address, so its files are probably gone.
             _ if !primary.has_its_address() => {}
-            Recovery::BringBack(replicas) => to_bring_back.extend(replicas.first().copied()),
+            Recovery::BringBack { replicas, .. } => to_bring_back.extend(replicas.first().copied()),
             Recovery::Start => to_start.push(primary),
         }
     }

@@ -12,7 +12,7 @@ use crate::checks::impact::measure_impact;
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use rce_cluster::model::impact::Effect;
-use rce_cluster::shard::{SinceCopy, Votes, find_loss_proof};
+use rce_cluster::shard::{KeyShortage, Votes, find_key_shortage};
 
 pub static CHECK: Check = check! {
     code: "split_brain",
@@ -97,8 +97,8 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         .with_optional_evidence("loser_takes_writes", takes_writes)
         .with_map("claimants", [winner, loser].map(|node| (node, describe_claimant(context, node))));
     let is_demoted = is_demoted(context, loser);
-    // It was restarted without its keys, and has taken some writes since.
-    let is_emptied = find_loss_proof(loser, SinceCopy::from_replies(loser, winner, None)).is_some();
+    // It may have been restarted without its keys, so its files are copied, too.
+    let is_emptied = find_key_shortage(loser, winner) == Some(KeyShortage::Emptied);
     // With equal epochs, the ids decide which of them takes a higher one.
     let endangered = [loser].into_iter().chain((winner.config_epoch == loser.config_epoch).then_some(winner));
     finding

@@ -1,14 +1,9 @@
-//! What the shard of a node has lost since the node got its last write. A node that was merely away has older keys, and none of
-//! its own. If the exporter has not seen the absence begin, the replies of this poll must show the evidence.
+//! What a node may have missed while it was away. These signs are reasons to save the node, and never reasons to restore its keys.
 
-use super::{has_lost_keys, persistence_at_failure};
 use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys, measure_own_writes};
-use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use rce_cluster::shard::{
-    LossProof, SinceCopy, find_loss_proof, find_root, find_winner, has_no_key_moved, is_most_lost,
-};
+use rce_cluster::shard::{find_root, find_winner};
 use rce_trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
@@ -35,7 +30,7 @@ pub(super) fn judge_replica(context: &Context<'_>, replica: &Member, primary: &M
     let is_ahead =
         !primary.has_history_of(replica) && measure_own_writes(context, replica, primary) > Some(0);
     match absence(context, replica.id) {
-        _ if is_ahead || prove_loss(context, replica).is_some() => LastCopy::Probable,
+        _ if is_ahead || has_missed_reported_loss(context, replica) => LastCopy::Probable,
         Seen { value, .. } if value.is_observed => LastCopy::No,
         Seen { .. } | NeverSeen => LastCopy::Unknown,
     }
@@ -55,7 +50,7 @@ pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> 
     context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
 }
 
-/// Whether a node may delete keys at its return, despite a hold. That is a reason to save it, and none to restore it.
+/// Whether a node may delete keys at its return, despite a hold.
 pub(super) fn may_have_missed_deletion(context: &Context<'_>, node: &Member) -> bool {
     // To take slots by force, a primary must raise its epoch.
     let mut others = context.view.owners().filter(|owner| Some(owner.id) != node.primary);
@@ -82,53 +77,16 @@ pub(super) fn find_receiver<'a>(context: &Context<'a>, node: &Member) -> Option<
     winner.or_else(|| find_serving_node(context, node)).or_else(|| context.view.find_successor(node))
 }
 
-/// What proves that the shard of a node has lost keys since the node got its last write.
-pub(super) fn prove_loss(context: &Context<'_>, node: &Member) -> Option<LossProof> {
-    let (view, primary) = (context.view, context.view.primary_of(node).unwrap_or(node));
-    // Its shard has no slots any more, and neither a failover nor a migration has taken the keys along.
-    let is_left = !node.is_up() && !primary.owns_slots() && view.find_successor(primary).is_none();
-    let silent = seconds_since_last_reply(context, node.id).filter(|_| is_left && node.config_epoch > 0);
-    if last_keys(context, node.id) == NeverSeen && silent.is_some_and(|it| has_no_key_moved(view, it)) {
-        return Some(LossProof::TakenSlots);
+/// Whether `data_lost` reports a loss in the shard of a node, and the node may still have the keys.
+pub(super) fn has_missed_reported_loss(context: &Context<'_>, node: &Member) -> bool {
+    let Some(receiver) = find_receiver(context, node) else { return false };
+    if !context.history.data_losses.contains_key(&receiver.id) || receiver.has_keys_of(node) {
+        return false;
     }
-    let Some(receiver) = find_receiver(context, node) else {
-        return match node.owns_slots() {
-            _ if node.is_up() || !node.is_primary() => None,
-            // All its keys are newer than those of the replica that replaces it.
-            true => has_lost_keys(context, node).then_some(LossProof::IncompleteStart),
-            // Its slots were given away while it was down.
-            false => persistence_at_failure(context, node).map(|_| LossProof::TakenSlots),
-        };
+
+    let has_left_afterwards = match absence(context, node.id) {
+        Seen { value, .. } => value.is_observed && !value.has_missed_loss,
+        NeverSeen => false,
     };
-    let since = observe(context, node, receiver);
-    // A second copy would bring back the keys that clients have deleted between the two.
-    let is_restored = !is_most_lost(since.keys.unwrap_or(1).max(1), receiver.count_calls(&["restore"]));
-    find_loss_proof(receiver, since).filter(|_| since.watched.is_some() || !is_restored)
-}
-
-/// What the replies and the history show about the receiver since the node got its last write.
-pub(super) fn observe(context: &Context<'_>, node: &Member, receiver: &Member) -> SinceCopy {
-    let silent = seconds_since_last_reply(context, node.id).filter(|_| !node.is_up());
-    let mut since = SinceCopy::from_replies(receiver, node, silent);
-    if node.is_up() && node.owns_slots() && node.slots != receiver.slots && since.missing_bytes.is_none() {
-        return SinceCopy { watched: Some(LossProof::TakenSlots), ..since };
-    }
-    let is_lost = context.history.data_losses.contains_key(&receiver.id);
-    since.watched = (is_lost && !receiver.has_keys_of(node)).then_some(LossProof::IncompleteStart);
-    match absence(context, node.id) {
-        Seen { value, .. } if value.has_missed_loss => since.is_flushed = Some(receiver.has_run_flush()),
-        Seen { value, .. } if value.is_observed && (since.watched.is_none() || !node.is_up()) => {
-            return SinceCopy { is_flushed: Some(false), ..SinceCopy::default() };
-        }
-        Seen { .. } | NeverSeen => {}
-    }
-    SinceCopy { keys: count_keys(context, node), ..since }
-}
-
-/// The keys of a node at its last reply.
-pub(super) fn count_keys(context: &Context<'_>, node: &Member) -> Option<u64> {
-    match last_keys(context, node.id) {
-        Seen { value, .. } => node.keys().or(Some(value)),
-        NeverSeen => node.keys(),
-    }
+    node.is_up() || !has_left_afterwards
 }

@@ -7,12 +7,13 @@ use rce_cluster::model::finding::Placeholder;
 use rce_cluster::shard::{Presence, Votes, find_winner, is_claimant};
 
 /// The roles that the template names, or that its procedures read.
-const ROLES: [&str; 19] = [
+const ROLES: [&str; 20] = [
     role::REFUSING,
     role::RELAXED,
     "READY",
     role::KEEPER,
     role::WAITING,
+    role::POSTPONED,
     role::CHOSEN,
     role::STARTING,
     "EMPTY",
@@ -53,9 +54,12 @@ impl Roles {
     fn add_uncovered_shard(&mut self, view: &ClusterView, finding: &Finding) {
         let roles: &[_] = match finding.situation {
             situation::REPLICA_HAS_THE_KEYS | situation::REPLICA_HAS_OLD_KEYS => &[("READY", role::REPLICA)],
-            situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => {
-                &[(role::KEEPER, role::SILENT), (role::WAITING, role::OWNER), (role::CHOSEN, role::REPLICA)]
-            }
+            situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => &[
+                (role::KEEPER, role::SILENT),
+                (role::WAITING, role::OWNER),
+                (role::CHOSEN, role::REPLICA),
+                (role::POSTPONED, role::POSTPONED),
+            ],
             situation::OWNER_HAS_THE_KEYS => &[(role::STARTING, role::OWNER)],
             situation::ONLY_A_BACKUP_HAS_THE_KEYS => &[(role::STARTING, role::OWNER), ("EMPTY", role::OWNER)],
             situation::OWNER_IS_CUT_OFF => &[("ISOLATED", role::OWNER)],
@@ -104,7 +108,7 @@ impl Roles {
         let is_owner = node.owns_slots() && !has_role(role::DEMOTED);
         let can_wait = !self.get(role::OWNER).is_empty() && !has_role(role::DEMOTED);
         let role = match view.find_presence(node) {
-            _ if has_role(role::KEEPER) || has_role(role::STARTING) => return,
+            _ if has_role(role::KEEPER) || has_role(role::STARTING) || has_role(role::POSTPONED) => return,
             _ if node.primary.is_some_and(|id| self.get(role::STARTING).contains(&id))
                 && is_started_later(context, node) =>
             {

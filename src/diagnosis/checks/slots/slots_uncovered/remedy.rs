@@ -3,9 +3,7 @@
 //! An owner that is silent may still run, and has the newest keys then. If it is stopped, [`choose_recovery`] decides.
 
 use super::full_coverage;
-use crate::checks::data_loss::{
-    Recovery, choose_recovery, find_failed_winner, find_persistence, persistence_at_failure,
-};
+use crate::checks::data_loss::{Recovery, choose_recovery, find_failed_winner, persistence_at_failure};
 use crate::checks::failover::Candidates;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
@@ -51,12 +49,13 @@ pub(super) fn add_remedy(
             .with_word("SLOTS", owner.slots.to_argument())
             .in_situation("slots_were_left_behind");
     }
-    let has_no_files = persistence_at_failure(context, owner).is_some()
-        && find_persistence(context, owner) == Persistence::Nothing;
+    let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
     let finding = match choose_recovery(context, owner) {
         Recovery::Promote(replica) => return add_promotion(context, owner, replica, replicas, finding),
-        Recovery::BringBack(silent) => finding
-            .with_nodes(role::REPLICA, silent.first().copied())
+        Recovery::BringBack { replicas: silent, chosen } => finding
+            .with_nodes(role::REPLICA, chosen)
+            .with_nodes("REPLACED", chosen.and(Some(owner)))
+            .with_nodes(role::POSTPONED, chosen.is_none().then_some(owner))
             // A pasted node table shows no keys, but it shows that a replica runs.
             .with_nodes(
                 role::SILENT,

@@ -1,0 +1,124 @@
+//! Decides whether a stopped primary is started, or a replica is promoted.
+//!
+//! The primary starts, unless a replica runs and had its link until the failure, or only the replica writes files. Polls do not
+//! show which file is newer, because a server also saves when it is shut down. So the steps copy all files first.
+
+use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
+use crate::checks::failover::{group_candidates, has_missed_writes};
+use crate::checks::framework::remembered::replicated_writes;
+use crate::checks::node_states::seconds_since_last_reply;
+use crate::checks::prelude::*;
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{Votes, describe_outdated_epoch, find_winner, replicas_of};
+
+/// How the slots of a stopped primary are served again.
+pub(in crate::checks) enum Recovery<'a> {
+    Start,
+    Promote(&'a Member),
+    /// Replicas that do not show their keys must return before the primary does.
+    BringBack {
+        /// The one that has replied last comes first.
+        replicas: Vec<&'a Member>,
+        /// The one to promote. `None` if that depends on whether it still runs, which only its reply shows.
+        chosen: Option<&'a Member>,
+    },
+}
+
+/// Decides for a stopped primary.
+pub(in crate::checks) fn choose_recovery<'a>(context: &Context<'a>, primary: &Member) -> Recovery<'a> {
+    let view = context.view;
+    let candidates = group_candidates(context, primary);
+    let groups =
+        [candidates.with_keys, candidates.without_votes, candidates.indirect, candidates.with_old_keys];
+    for mut group in groups {
+        group.retain(|replica| replica.count_shard_keys() != Some(0));
+        if group.iter().any(|replica| may_replace(context, replica, primary))
+            && let Some(best) = group.iter().min_by_key(|it| describe_outdated_epoch(view, it).is_some())
+        {
+            return Recovery::Promote(best);
+        }
+    }
+
+    let mut replicas = replicas_of(view, primary).collect_vec();
+    replicas
+        .retain(|replica| may_return_with_keys(context, replica) && may_replace(context, replica, primary));
+    if replicas.is_empty() || was_empty_at_failure(context, primary) {
+        return Recovery::Start;
+    }
+
+    replicas.sort_by_key(|it| seconds_since_last_reply(context, it.id).map_or(u64::MAX, |age| age as u64));
+    let chosen = replicas.iter().copied().find(|replica| has_the_only_files(context, replica, primary));
+    Recovery::BringBack { replicas, chosen }
+}
+
+/// The winner of a split brain that has failed since, unless a replica must replace it.
+pub(in crate::checks) fn find_failed_winner<'a>(context: &Context<'a>, loser: &Member) -> Option<&'a Member> {
+    let winner = find_winner(context.view, loser)?;
+    if context.view.is_running(winner) {
+        return None;
+    }
+    (!context.view.is_stopped(winner) || is_started_first(context, winner)).then_some(winner)
+}
+
+/// Whether a node is a stopped primary that the steps start with its own files.
+pub(super) fn is_started_first(context: &Context<'_>, node: &Member) -> bool {
+    node.owns_slots()
+        && context.view.is_stopped(node)
+        && matches!(choose_recovery(context, node), Recovery::Start)
+}
+
+/// Whether a node is a stopped replica that the steps start after its primary.
+pub(in crate::checks) fn is_started_later(context: &Context<'_>, node: &Member) -> bool {
+    context.view.is_stopped(node)
+        && node.has_its_address()
+        && context.view.primary_of(node).is_some_and(|primary| is_started_first(context, primary))
+}
+
+fn may_return_with_keys(context: &Context<'_>, replica: &Member) -> bool {
+    if replica.has_foreign_keys() {
+        return false;
+    }
+    replica.is_loading() || (replica.keys().is_none() && !has_no_keys_left(context, replica))
+}
+
+fn may_replace(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+    if has_the_only_files(context, replica, primary) {
+        return true;
+    }
+    if has_missed_writes(context, replica, primary) {
+        return false;
+    }
+    if find_persistence(context, primary) != Some(Persistence::EveryWrite) {
+        return true;
+    }
+
+    // The AOF has all writes. Only the election of a replica that has them, too, is faster than the start and as safe.
+    let has_lagged = matches!(replicated_writes(context, primary.id), Seen { value: false, .. });
+    !has_lagged && replica.is_up() && Votes::for_replica(context.view, replica).has_quorum()
+}
+
+/// Whether the primary cannot be started, or writes no files while the replica does.
+fn has_the_only_files(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+    if context.view.is_pasted || !primary.has_its_address() {
+        return true;
+    }
+
+    find_persistence(context, primary) == Some(Persistence::Nothing)
+        && find_persistence(context, replica).is_some_and(|files| files != Persistence::Nothing)
+}
+
+/// Which files a node writes. A node that was never seen is taken to be set up like the live nodes, above all those of its role.
+fn find_persistence(context: &Context<'_>, node: &Member) -> Option<Persistence> {
+    if let Some(snapshot) = node.snapshot_with_info()
+        && let Some(own) = Persistence::from_snapshot(snapshot)
+    {
+        return Some(own);
+    }
+    if let Some(own) = persistence_at_failure(context, node) {
+        return Some(own);
+    }
+
+    let peers = context.replying_nodes().max_set_by_key(|peer| peer.member.owns_slots() == node.owns_slots());
+    let kinds = peers.iter().filter_map(|peer| Persistence::from_snapshot(peer.snapshot));
+    kinds.max_by_key(|kind| (*kind == Persistence::EveryWrite, *kind == Persistence::Snapshots))
+}
