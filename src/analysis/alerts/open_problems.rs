@@ -104,7 +104,7 @@ impl ProblemTexts {
         if let Some(known) = known.as_ref().filter(|it| now.duration_since(it.compared_at) < MIN_TIME) {
             return Arc::clone(&known.message);
         }
-        let parts = if cause == code {
+        let parts = if poll.causes.find_explanation(result, finding).is_none() || cause == code {
             let others = poll.causes.find_worst(result).map_or(0, |(_, others)| others);
             description.write(false).1.with_others(others)
         } else {

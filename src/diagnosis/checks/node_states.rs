@@ -5,6 +5,7 @@
 mod last_reply;
 mod last_work;
 mod restarts;
+mod stall_steps;
 
 pub(super) use last_reply::{
     seconds_since_any_pong, seconds_since_last_pong, seconds_since_last_reply, seconds_since_pong_to,
@@ -12,3 +13,4 @@ pub(super) use last_reply::{
 };
 pub(super) use last_work::{describe_last_work, describe_work, is_blocked_by_its_work};
 pub(super) use restarts::{Restarts, list_restarts};
+pub(super) use stall_steps::with_steps_for_stall;

@@ -11,4 +11,4 @@ pub(super) mod slots_interrupted;
 pub(super) mod slots_uncovered;
 pub(super) mod split_brain;
 
-pub(super) use slots_flapping::pages_for_stalls;
+pub(super) use slots_flapping::{has_ended_page_for_stall, pages_for_stalls};

@@ -13,6 +13,7 @@ use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::finding::{NodeGroup, Planning};
 use rce_cluster::model::formats::join_first;
+use rce_cluster::shard::is_claimant;
 use rce_trackers::failover::Failover;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -110,6 +111,11 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
                 .with_details(write_details(context, failover));
         }
         finding.after_failure = Some((failover.old_primary.clone(), failover.seen_at));
+
+        let old = context.view.member_by_label(&failover.old_primary);
+        if old.is_some_and(|old| is_claimant(context.view, old)) {
+            finding.caused_by = Some("split_brain");
+        }
         return Some(choose_steps(context, finding, failover));
     }
     if all.iter().any(|failover| !failover.is_handover) {

@@ -1,13 +1,16 @@
 //! A node was blocked for more than `node_response_seconds` within the last `stall_recent_seconds`: see `trackers::load`. The
 //! finding names the longest stall that has a known cause, and counts the others.
+//!
+//! Stalls for which `slots_flapping` has paged end with that finding, so that no ticket follows the page.
 
 use super::load_causes::find_load;
 use super::load_evidence::with_slow_clients;
 use crate::checks::framework::remembered::find_stall_since;
-use crate::checks::framework::setting_change::with_expiry_roles;
+use crate::checks::node_states::with_steps_for_stall;
 use crate::checks::prelude::*;
+use crate::checks::slots::has_ended_page_for_stall;
 use rce_cluster::commands::CommandId;
-use rce_cluster::model::event_log::stall::{CLIENT_PAUSE, Stall, StallCause};
+use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::time::MonotonicTime;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -35,6 +38,10 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     let last = stalls.last()?;
     let stall = find_stall_since(context, last.node, MonotonicTime::default()).unwrap_or(last);
     let member = context.view.member(stall.node)?;
+    if has_ended_page_for_stall(context, member, last.before) {
+        return None;
+    }
+
     let when = context.view.format_time(stall.before);
     let mut details = String::new();
     let headline = if stall.lacked_cpu {
@@ -66,19 +73,8 @@ pub(super) fn with_stall_cause(
     node: &Member,
     stall: &Stall,
 ) -> Finding {
-    let situation = match &stall.cause {
-        _ if stall.lacked_cpu => "work_lacked_cpu",
-        StallCause::Command(name) if **name == *CLIENT_PAUSE => "clients_were_paused",
-        StallCause::Command(_) => "command_blocked",
-        StallCause::Fork => "fork_blocked",
-        StallCause::Expiry => "expiry_blocked",
-        StallCause::Eviction => "eviction_blocked",
-        StallCause::Unknown => "host_blocked",
-    };
     let finding =
-        Finding { lacks_cause: stall.cause == StallCause::Unknown, ..with_expiry_roles(finding, node) }
-            .in_situation(situation)
-            .with_optional_evidence("command", stall.command());
+        with_steps_for_stall(finding, node, stall).with_optional_evidence("command", stall.command());
     match context.replying_node(node.id) {
         Some(node) => with_slow_clients(context, finding, node, context.limits.stall_recent_seconds),
         None => finding,

@@ -107,7 +107,7 @@ fn build_finding(
     let port = bus_port.map_or_else(|| "(unknown)".to_owned(), |port| port.to_string());
     let all_peers = format_count(peers, "peer");
     let mut details = match (listens_on, flagged_by.count) {
-        (Some(port), _) => format!("Its server listens on port {port}, and peers are told another one."),
+        (Some(port), _) => format!("Its server listens on port {port}, but announces another one."),
         (None, 0) => String::new(),
         (None, _) => format!("It is flagged by {}.", labels.join(", ")),
     };

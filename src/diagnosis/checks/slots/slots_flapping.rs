@@ -10,10 +10,11 @@ use super::failed_handovers::find_repeated_handovers;
 use super::slots_uncovered;
 use crate::checks::POLL_JITTER;
 use crate::checks::framework::remembered::find_stall_since;
-use crate::checks::node_states::{Restarts, list_restarts};
+use crate::checks::node_states::{Restarts, list_restarts, with_steps_for_stall};
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::stall::StallCause;
 use rce_cluster::model::gap_reason::GapReason;
+use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::slots::Gap;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -22,7 +23,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
     evaluate: |context| find_repeated_gaps(context, MIN_GAPS, WINDOW),
-    explains: &["slots_interrupted"],
+    explains: &["slots_interrupted", "node_stalled"],
+    steps.shares_steps_of: Some("node_stalled"),
     causes.symptom: Symptom::Slowness,
     metrics: &["slots_unserved_seconds_total"],
 };
@@ -32,7 +34,21 @@ const WINDOW: Duration = minutes(10);
 
 /// Whether this check pages for the slots of a node because the node is blocked again and again.
 pub(in crate::checks) fn pages_for_stalls(context: &Context<'_>, node: &Member) -> bool {
-    let own = list_gaps(context, WINDOW)
+    has_paged_for_stalls_within(context, node, WINDOW)
+}
+
+/// Whether this check has paged for a series of stalls that ended at this time, and no longer does.
+pub(in crate::checks) fn has_ended_page_for_stall(
+    context: &Context<'_>,
+    node: &Member,
+    at: MonotonicTime,
+) -> bool {
+    let window = WINDOW + context.view.polled_at.duration_since(at);
+    has_paged_for_stalls_within(context, node, window) && !pages_for_stalls(context, node)
+}
+
+fn has_paged_for_stalls_within(context: &Context<'_>, node: &Member, window: Duration) -> bool {
+    let own = list_gaps(context, window)
         .filter(|gap| gap.reason == GapReason::SlowOwner && !gap.slots.is_disjoint(&node.slots));
     own.count() >= MIN_GAPS && context.pages_for(&CHECK)
 }
@@ -143,5 +159,14 @@ fn add_reason(
     finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
     finding.lacks_cause =
         last.reason == GapReason::SlowOwner && stall.is_none_or(|it| it.cause == StallCause::Unknown);
-    Some(finding.in_situation(situation).with_nodes(role::NODE, [node]))
+    let finding = finding.in_situation(situation).with_nodes(role::NODE, [node]);
+
+    // The steps for a blocked owner look for a slow command first.
+    if let Some(stall) = stall
+        && last.reason == GapReason::SlowOwner
+        && (stall.lacked_cpu || !matches!(stall.cause, StallCause::Command(_) | StallCause::Unknown))
+    {
+        return Some(with_steps_for_stall(finding, node, stall));
+    }
+    Some(finding)
 }
