@@ -166,11 +166,17 @@ fn join_commands(step: &Step, separator: char) -> String {
     // After a command, the host of the step would read as the place to run it.
     let has_line = step.commands.iter().any(|command| !command.line.is_empty());
     for command in step.commands.iter().filter(|command| !has_line || !command.line.is_empty()) {
+        let comment = format!(" ({})", replace_control_characters(&hide_step_marks(&command.comment)));
+        let is_caution = rce_diagnosis::advice::is_caution(&command.comment);
+
+        if is_caution {
+            text += &comment;
+        }
         if !command.line.is_empty() {
             text += &format!("{separator}`{}`", replace_control_characters(&command.line));
         }
-        if !command.comment.is_empty() {
-            text += &format!(" ({})", replace_control_characters(&hide_step_marks(&command.comment)));
+        if !is_caution && !command.comment.is_empty() {
+            text += &comment;
         }
     }
     text

@@ -6,7 +6,8 @@ use maud::{Markup, html};
 
 use super::headline::{Headline, render_changes};
 use super::html::{
-    render_badge, render_command, render_comment, render_duration, render_tick, truncate, verdict_class,
+    render_badge, render_command, render_commented_command, render_duration, render_tick, truncate,
+    verdict_class,
 };
 use super::runbook_pages;
 use crate::status::facts::impact::{find_own_impact, format_impact};
@@ -224,10 +225,7 @@ fn render_step_items(steps: &[MarkedStep], view: &ClusterView) -> Markup {
 }
 
 fn render_shell_command(command: &ShellCommand) -> Markup {
-    html! {
-        @if !command.line.is_empty() { (render_command(&command.line)) }
-        (render_comment(&truncate(&command.comment)))
-    }
+    render_commented_command(&command.line, &truncate(&command.comment))
 }
 
 /// Renders the commands of a note with copy buttons.

@@ -175,9 +175,12 @@ pub(super) fn truncate(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Renders the comment of a command, if it has one. A caution stands out.
-pub(super) fn render_comment(comment: &str) -> Markup {
+/// Renders a command with its comment. A caution stands out, and comes before the command. Either part can be empty.
+pub(super) fn render_commented_command(line: &str, comment: &str) -> Markup {
+    let is_caution = rce_diagnosis::advice::is_caution(comment);
     html! {
-        @if !comment.is_empty() { p.caution.(if rce_diagnosis::advice::is_caution(comment) { "bad" } else { "quiet" }) { (comment) } }
+        @if is_caution { p.caution.bad { (comment) } }
+        @if !line.is_empty() { (render_command(line)) }
+        @if !is_caution && !comment.is_empty() { p.caution.quiet { (comment) } }
     }
 }

@@ -7,7 +7,7 @@ use maud::{Markup, PreEscaped, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
-use super::html::{Page, render_badge, render_command, render_comment};
+use super::html::{Page, render_badge, render_commented_command};
 use crate::status::ClusterStatus;
 use crate::status::facts::verdict::Verdict;
 use rce_cluster::model::formats::join_first;
@@ -137,10 +137,7 @@ fn render_console_block(block: &str) -> Markup {
     html! {
         @for line in block.lines() {
             @match line.strip_prefix("$ ").map(|line| line.split_once(COMMENT_MARK).unwrap_or((line, ""))) {
-                Some((command, comment)) => {
-                    (render_command(command))
-                    (render_comment(comment))
-                }
+                Some((command, comment)) => (render_commented_command(command, comment)),
                 None => pre { (line) },
             }
         }

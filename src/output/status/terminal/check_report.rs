@@ -271,6 +271,12 @@ fn write_steps(
     for (MarkedStep { step, .. }, number) in steps.iter().zip(numbers) {
         write_line(out, &format!("  {number}. {}", advice::to_plain_text(&step.text)))?;
         for ShellCommand { line, comment } in &step.commands {
+            if advice::is_caution(comment) {
+                writeln!(out, "     # {}", replace_control_characters(comment))?;
+                writeln!(out, "     $ {}", options.paint(CYAN, line))?;
+                continue;
+            }
+
             let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };
             let prompt = if line.is_empty() { "" } else { "$ " };
             let mark = if comment.is_empty() { "" } else { "# " };
