@@ -12,7 +12,10 @@
 //! | `election.rs` | Would a replica be elected if its primary failed? |
 //! | `capacity.rs`, `handover.rs` | Would it serve as well as its primary, and may that hand over now? |
 //! | `ranking.rs` | Which replica is the best one? |
+//! | `absent_nodes.rs` | Which nodes must come back before slots change? |
+//! | `setting_effects.rs` | Would a new value of a setting harm a node? |
 
+mod absent_nodes;
 mod capacity;
 mod copies;
 mod election;
@@ -24,8 +27,10 @@ mod loss_proof;
 mod loss_threshold;
 mod presence;
 mod ranking;
+mod setting_effects;
 mod votes;
 
+pub use absent_nodes::{is_absent, list_absent_nodes};
 pub use capacity::{MemoryUse, list_weaknesses};
 pub use copies::{
     FLUSHES, KeyShortage, compare_copies, count_extra_keys, find_key_shortage, find_root, find_winner,
@@ -46,4 +51,5 @@ pub use loss_proof::{LossProof, SinceCopy, find_loss_proof, has_more_flushes, ha
 pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use presence::Presence;
 pub use ranking::{is_better_copy, rank_for_handover, rank_replicas};
+pub use setting_effects::find_harm;
 pub use votes::{Votes, is_working};

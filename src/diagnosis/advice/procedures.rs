@@ -9,6 +9,7 @@ mod pods;
 mod promotions;
 mod returns;
 mod settings;
+mod slots;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -35,6 +36,7 @@ pub(super) const CHANGE_SETTING: &str = "change-a-setting";
 pub(super) const REPAIR_DISK: &str = "repair-a-disk";
 pub(super) const REPLACE: &str = "replace-a-node";
 pub(super) const FIND_MISSING_PODS: &str = "find-missing-pods";
+pub(super) const WAIT_BEFORE_REBALANCE: &str = "wait-before-a-rebalance";
 const PROMOTE: &str = "promote-a-replica";
 const TAKE_OVER: &str = "promote-without-an-election";
 const GIVE_UP: &str = "give-up-a-shard";
@@ -71,14 +73,11 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "hand-over", assign_roles: promotions::hand_over },
     Procedure { name: "keep-the-last-copy", assign_roles: returns::keep_last_copy },
     Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
-    Procedure { name: "close-an-open-slot", assign_roles: close_slots },
+    Procedure { name: "wait-for-absent-nodes", assign_roles: slots::wait_for_absent_nodes },
+    Procedure { name: WAIT_BEFORE_REBALANCE, assign_roles: slots::wait_before_rebalance },
+    Procedure { name: "close-an-open-slot", assign_roles: slots::close_slots },
     Procedure { name: GIVE_UP, assign_roles: promotions::give_up_shard },
 ];
-
-/// The arguments are the owner of the slots, and the primary that gets them.
-fn close_slots(call: &Call<'_>) -> Finding {
-    call.name_nodes(role::OWNER).with_nodes(role::TARGET, call.nodes(1))
-}
 
 /// The steps of each section of the page, by its anchor.
 static STEPS: LazyLock<BTreeMap<String, Vec<StepTemplate<'static>>>> = LazyLock::new(|| {

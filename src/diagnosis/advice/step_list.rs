@@ -4,7 +4,7 @@ use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
     CHANGE_SETTING, Call, FIND_MISSING_PODS, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS, SAVE_A_COPY,
-    describe_stakes,
+    WAIT_BEFORE_REBALANCE, describe_stakes,
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
@@ -211,6 +211,9 @@ impl<'a> StepList<'a> {
             let warning = Step { text: QUORUM_FIRST.to_owned(), commands: Vec::new() };
             self.steps.push(MarkedStep::new(warning, self.operation));
             self.may_need_quorum_warning = false;
+        }
+        if template.moves_slots {
+            self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
         }
         self.save_first(template, &endangered);
         marked.must_succeed = template.must_succeed;

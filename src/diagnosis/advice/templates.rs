@@ -36,6 +36,7 @@ pub(super) struct StepTemplate<'a> {
     pub(super) outlasts_finding: bool,
     pub(super) needs_quorum: bool,
     pub(super) keeps_stopped: Option<&'a str>,
+    pub(super) moves_slots: bool,
     pub(super) ends_list: bool,
     pub(super) is_for_pods: bool,
 }
@@ -108,6 +109,8 @@ impl<'a> StepTemplate<'a> {
                 step.keeps_stopped = Some(server);
             } else if mark == "only for pods" {
                 step.is_for_pods = true;
+            } else if mark == "moves slots" {
+                step.moves_slots = true;
             } else if mark == "ends the list" {
                 step.ends_list = true;
             } else {

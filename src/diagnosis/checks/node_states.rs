@@ -2,11 +2,13 @@
 //!
 //! Other subjects may name these as the probable cause of their findings.
 
+mod absent_nodes;
 mod last_reply;
 mod last_work;
 mod restarts;
 mod stall_steps;
 
+pub(super) use absent_nodes::{with_absent_nodes, with_absent_nodes_of_its_shards};
 pub(super) use last_reply::{
     seconds_since_any_pong, seconds_since_last_pong, seconds_since_last_reply, seconds_since_pong_to,
     was_seen_until_failure,

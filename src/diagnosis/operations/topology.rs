@@ -11,4 +11,3 @@ pub mod promote;
 mod requirements;
 pub mod resync;
 pub mod set;
-mod setting_effects;

@@ -1,7 +1,5 @@
 //! The roles in the procedures that save keys and restore them.
 
-use itertools::Itertools;
-
 use super::Call;
 use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
 use rce_cluster::model::cluster_nodes::NodeId;

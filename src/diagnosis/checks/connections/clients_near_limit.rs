@@ -53,12 +53,15 @@ fn describe_full_node(context: &Context<'_>, finding: Finding, member: &Member) 
 }
 
 /// Adds the changes that double `maxclients` of a node. A failover brings its clients to a replica, so they concern its shard.
+/// They lower no limit.
 pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
     let nodes = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
         Some(_) => context.nodes_of_shard(member).iter().map(|node| node.member).collect(),
         None => vec![member],
     };
-    let value = (estimate_maxclients(context, member) * 2).to_string();
+    let highest = context.nodes_of_shard(member).iter().filter_map(Node::maxclients).max().unwrap_or(0);
+    let value = highest.max(estimate_maxclients(context, member) * 2).to_string();
+
     let changes =
         nodes.into_iter().map(|node| SettingChange { node, setting: "maxclients", value: value.clone() });
     with_changes(finding, &changes.collect_vec())

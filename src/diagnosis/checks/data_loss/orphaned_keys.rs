@@ -12,6 +12,7 @@ mod kept_by_replica;
 
 use super::former_owner::slots_to_give_back;
 use crate::checks::framework::remembered::has_kept_keys;
+use crate::checks::node_states::with_absent_nodes;
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::errors::CommandError;
@@ -98,7 +99,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
         .with_evidence("found_in", slots)
         .with_evidence("slots_have_owner", false)
         .with_word("SLOTS", given_back.to_argument());
-    Some(finding.in_situation("no_node_owns_the_slots"))
+    Some(with_absent_nodes(context, finding, &[node.member]).in_situation("no_node_owns_the_slots"))
 }
 
 /// The finding for keys of a primary in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.

@@ -1,6 +1,7 @@
 //! Settings that the steps for a finding change, with the values that the exporter calculated.
 
 use crate::checks::prelude::*;
+use rce_cluster::shard::find_harm;
 
 /// A new value for a setting of one node.
 #[derive(Clone, Debug)]
@@ -67,7 +68,7 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
 ) -> Vec<SettingChange<'a>> {
     /// How much more than needed, so that it does not fill up again at once.
     const RESERVE: f64 = 1.2;
-    let nodes = context.nodes_of_shard(node.member);
+    let mut nodes = context.nodes_of_shard(node.member);
     let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);
     let (limit, used) = (node.maxmemory().unwrap_or(0), node.counted_memory().unwrap_or(0));
     let needed = used as f64 / context.limits.memory_used_ratio;
@@ -75,6 +76,9 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
     if (raised as f64) < needed || raised <= limit {
         return Vec::new();
     }
+
+    // A full replica is no reason to limit its primary, or to lower any other limit.
+    nodes.retain(|node| node.maxmemory().map_or(!node.member.is_primary(), |own| own <= raised));
     change_on_all(&nodes, "maxmemory", raised)
 }
 
@@ -90,6 +94,34 @@ pub(in crate::checks) fn with_changes(finding: Finding, changes: &[SettingChange
         .with_words("REMARK", needed.iter().map(|change| change.write_remark()).collect())
         .with_nodes("CHANGED", list_nodes(&needed))
         .with_nodes("UNCHANGED", list_nodes(if needed.is_empty() { &made[..] } else { &[] }))
+}
+
+/// Like [`with_changes`], for values that can be stricter than the present ones. A change that `repair set` would refuse is left out,
+/// and the details state its harm. `HARMED` stands for its node, and `HARMFUL` for its setting.
+pub(in crate::checks) fn with_harmless_changes(
+    context: &Context<'_>,
+    mut finding: Finding,
+    changes: &[SettingChange<'_>],
+) -> Finding {
+    let mut harmless = Vec::new();
+    let mut harmful = Vec::new();
+    for change in changes {
+        let SettingChange { node, setting, value } = change;
+        let Some(harm) = find_harm(context.view, node, setting, value) else {
+            harmless.push(change.clone());
+            continue;
+        };
+
+        if harmful.is_empty() {
+            finding = finding.with_details(format!("With {setting} {value}, {node} would {harm}."));
+        }
+        harmful.push(change);
+    }
+
+    let settings = harmful.iter().map(|change| change.setting.to_owned()).sorted().dedup().collect();
+    with_changes(finding, &harmless)
+        .with_nodes("HARMED", list_nodes(&harmful))
+        .with_words("HARMFUL", settings)
 }
 
 fn list_nodes<'a>(changes: &[&SettingChange<'a>]) -> Vec<&'a Member> {

@@ -1,6 +1,7 @@
 //! A target that has missed the failover of its source. It knows no working owner of the slots that it imports, and refuses
 //! commands. Other checks see these consequences, and must lead to the open slots.
 
+use crate::checks::node_states::with_absent_nodes;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_hidden_owners;
 
@@ -21,7 +22,7 @@ pub(in crate::checks) fn explain_by_import(
         "{} {target} still imports slot {slot}, and has missed that {owner} owns it now.",
         finding.summary
     );
-    Finding { summary, ..finding }
+    with_absent_nodes(context, Finding { summary, ..finding }, &[owner, target])
         .in_situation("import_hides_the_owner")
         .with_nodes(role::OWNER, [owner])
         .with_nodes(role::TARGET, [target])

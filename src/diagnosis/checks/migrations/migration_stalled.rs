@@ -23,6 +23,7 @@ mod unlisted;
 
 use super::migrate_calls::{add_failure, find_stall_cause};
 use crate::checks::impact::measure_impact;
+use crate::checks::node_states::with_absent_nodes_of_its_shards;
 use crate::checks::prelude::*;
 use rce_cluster::model::impact::Effect;
 use rce_cluster::model::migration::MigrationMechanism;
@@ -96,6 +97,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
     let mut findings = left_over::build_findings(context);
     findings.extend(by_ends.iter().map(|(ends, stalled)| build_finding(context, *ends, stalled)));
+    let findings = findings.into_iter().map(|finding| with_absent_nodes_of_its_shards(context, finding));
+
     let why_unknown = setslot::find_missing_reply(context.view)
         .or(why_unlisted_unknown)
         .or_else(|| setslot::find_unknown_progress(context))

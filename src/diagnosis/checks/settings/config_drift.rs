@@ -25,7 +25,7 @@ use std::sync::Arc;
 use super::emergency_values::{find_emergency_values, is_emergency_value};
 use super::known_settings::{find_disabled_config, nodes_with_settings};
 use super::missing_databases::find_replicas_with_fewer_databases;
-use crate::checks::framework::setting_change::{SettingChange, with_changes};
+use crate::checks::framework::setting_change::{SettingChange, with_harmless_changes};
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::formats::join_first;
@@ -111,7 +111,7 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
         }
     }
     let mut findings = find_replicas_with_fewer_databases(context);
-    findings.extend((!drifted.is_empty()).then(|| build_finding(&drifted, &changes)));
+    findings.extend((!drifted.is_empty()).then(|| build_finding(context, &drifted, &changes)));
     CheckState::from_findings(findings)
 }
 
@@ -187,7 +187,11 @@ fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec
     changes
 }
 
-fn build_finding(drifted: &[(&'static str, NodesByValue<'_>)], changes: &[SettingChange<'_>]) -> Finding {
+fn build_finding(
+    context: &Context<'_>,
+    drifted: &[(&'static str, NodesByValue<'_>)],
+    changes: &[SettingChange<'_>],
+) -> Finding {
     let (mut differences, mut evidence) = (Vec::new(), Vec::new());
     for (name, values) in drifted {
         let (text, nodes) = describe_values(values);
@@ -199,7 +203,8 @@ fn build_finding(drifted: &[(&'static str, NodesByValue<'_>)], changes: &[Settin
     let headline = format!("{} {noun} between nodes: {names}.", differences.len());
     let details = format!("Found: {}.", differences.join("; "));
     let labels = changes.iter().map(|change| &change.node.label).sorted().dedup();
-    with_changes(
+    with_harmless_changes(
+        context,
         Finding::new(Subject::nodes(labels), headline).with_details(details).with_map("settings", evidence),
         changes,
     )

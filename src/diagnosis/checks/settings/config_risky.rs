@@ -94,33 +94,34 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if nodes.is_empty() {
         return Unknown("no node reports its settings".to_owned());
     }
-    let (mut settings, mut without_limit) = (Vec::new(), Vec::new());
+
+    let mut by_situation: BTreeMap<&'static str, Vec<RiskySetting<'_>>> = BTreeMap::new();
     for rule in RULES.iter().filter(|rule| is_on(context, rule.setting)) {
         let risky = nodes.iter().filter_map(|node| {
             let risk = (rule.find_risk)(context, *node)?;
             let value = node.setting(rule.setting).unwrap_or_default().to_owned();
             Some((node.member.label.clone(), (value, risk)))
         });
-        let (known, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            risky.partition(|(_, (_, risk))| !risk.changes.is_empty());
-        settings.push(RiskySetting { rule, nodes: known });
-        without_limit.push(RiskySetting { rule, nodes: unknown });
+        for (situation, nodes) in group_by(risky, |(_, (_, risk))| risk.situation) {
+            by_situation
+                .entry(situation)
+                .or_default()
+                .push(RiskySetting { rule, nodes: BTreeMap::from_iter(nodes) });
+        }
     }
+
     let mut findings = find_held_syncs(context);
-    findings.extend(build_finding(context, settings, "better_values_known"));
-    findings.extend(build_finding(context, without_limit, "memory_limit_not_known"));
+    for (situation, settings) in by_situation {
+        findings.extend(build_finding(context, settings, situation));
+    }
     CheckState::from_findings(findings)
 }
 
 fn build_finding(
     context: &Context<'_>,
-    mut risky: Vec<RiskySetting<'_>>,
+    risky: Vec<RiskySetting<'_>>,
     situation: &'static str,
 ) -> Option<Finding> {
-    risky.retain(|setting| !setting.nodes.is_empty());
-    if risky.is_empty() {
-        return None;
-    }
     let labels: BTreeSet<Arc<str>> = risky.iter().flat_map(|setting| setting.nodes.keys().cloned()).collect();
 
     let count = format_count(risky.len(), "risky setting");

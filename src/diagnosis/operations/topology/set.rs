@@ -1,10 +1,10 @@
 //! Decides on which nodes a setting is changed.
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
-use super::setting_effects::find_harm;
 use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::plural::format_count;
+use rce_cluster::shard::find_harm;
 
 /// The setting with which a node refuses all keys while any slot is not served.
 pub const FULL_COVERAGE: &str = "cluster-require-full-coverage";

@@ -45,5 +45,6 @@ fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u6
         .with_evidence("keys", Count(keys))
         .with_evidence("found_in", slots.clone())
         .with_evidence("slots_have_owner", true)
+        .with_word("ORPHANS", keys)
         .in_situation(situation)
 }

@@ -128,17 +128,12 @@ pub(super) fn add_remedy(
 ) -> Finding {
     let owner = find_owner(context.view, &SlotSet::from_slots(open.iter().take(1)));
     let successor = ends.1.and_then(|id| find_present_primary(context, id));
-    let failed = ends
-        .1
-        .and_then(|id| context.view.member(id))
-        .filter(|target| successor.is_none() && target.is_failed && !target.is_up());
     let other = successor.filter(|target| owner.is_some_and(|owner| owner.id != target.id));
-    let stranded = owner.filter(|_| other.is_none() && failed.is_none());
+    let stranded = if other.is_none() { owner } else { None };
     let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
-    let waiting = ends.1.or(ends.0).filter(|_| owner.or(stranded).or(failed).is_none());
+    let waiting = ends.1.or(ends.0).filter(|_| owner.or(stranded).is_none());
     finding
         .with_nodes(role::WAITING, waiting.and_then(|id| context.view.member(id)))
-        .with_nodes("FAILED", failed)
         .with_nodes("STRANDED", stranded)
         .with_nodes(role::OWNER, owner)
         .with_nodes(role::TARGET, target)

@@ -25,9 +25,20 @@ pub(super) struct Rule {
 pub(super) struct Risk<'a> {
     /// Why it is risky.
     pub(super) why: String,
-    /// What to set instead. Empty if that depends on a memory limit that is not known.
+    /// What to set instead. Empty unless the situation is [`BETTER_VALUES_KNOWN`].
     pub(super) changes: Vec<SettingChange<'a>>,
+    pub(super) situation: &'static str,
 }
+
+impl<'a> Risk<'a> {
+    fn with_changes(why: String, changes: Vec<SettingChange<'a>>) -> Self {
+        Self { why, changes, situation: BETTER_VALUES_KNOWN }
+    }
+}
+
+const BETTER_VALUES_KNOWN: &str = "better_values_known";
+const MEMORY_LIMIT_NOT_KNOWN: &str = "memory_limit_not_known";
+const NO_ROOM_FOR_A_LIMIT: &str = "no_room_for_a_limit";
 
 pub(super) static RULES: [Rule; 5] = [
     Rule {
@@ -84,7 +95,10 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
             }
             None => format!("no limit, and the nodes of its host hold {used} of {total}"),
         };
-        return Some(Risk { why, changes: change_on_all(&[node], MAXMEMORY, largest_limit(context, node)?) });
+        return Some(match find_largest_limit(context, node) {
+            Some(limit) => Risk::with_changes(why, change_on_all(&[node], MAXMEMORY, limit)),
+            None => Risk { why, changes: Vec::new(), situation: NO_ROOM_FOR_A_LIMIT },
+        });
     }
     let own = node.unsigned("used_memory_rss")?;
     let is_unlimited = !has_limit && context.limits.host_memory_bytes.is_none() && own > MAX_UNLIMITED_MEMORY;
@@ -93,17 +107,19 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
         let why = format!(
             "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
         );
-        Risk { why, changes: Vec::new() }
+        Risk { why, changes: Vec::new(), situation: MEMORY_LIMIT_NOT_KNOWN }
     })
 }
 
-/// The largest `maxmemory` that all nodes of the shard can reach together with the other nodes of their hosts. It is never less
-/// than one of them uses.
-fn largest_limit(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
+/// The largest `maxmemory` that all nodes of the shard can reach together with the other nodes of their hosts. `None` if the
+/// shard would be so close to that limit that `memory_exhaustion` fires.
+fn find_largest_limit(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
     let nodes = context.nodes_of_shard(node.member);
     let used = nodes.iter().filter_map(Node::counted_memory).max()?;
     let free = nodes.iter().filter_map(|node| context.free_memory(node.member)).min()?;
-    Some(used.saturating_add(free))
+
+    let limit = used.saturating_add(free);
+    (used as f64 <= limit as f64 * context.limits.memory_used_ratio && free > 0).then_some(limit)
 }
 
 fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
@@ -121,7 +137,7 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
     let (size, written, seconds) =
         (format_bytes(size), format_bytes(written), context.limits.backlog_write_seconds);
     let why = format!("{size} hold less than {seconds:.0} s of writes, {written}");
-    (!changes.is_empty()).then_some(Risk { why, changes })
+    (!changes.is_empty()).then_some(Risk::with_changes(why, changes))
 }
 
 fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
@@ -138,7 +154,7 @@ fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<
     let changes = enlarge_buffers_for_sync(context, node.member, 0, sync.map_or(0, |sync| sync.written));
     let why =
         format!("replicas are cut off at {}, {what} takes {}", format_bytes(limit), format_bytes(needed));
-    (!changes.is_empty()).then_some(Risk { why, changes })
+    (!changes.is_empty()).then_some(Risk::with_changes(why, changes))
 }
 
 fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
@@ -151,7 +167,7 @@ fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
     } else {
         format!("{own} ms: a failover waits that long, and a cut-off primary takes writes that will be lost")
     };
-    Some(Risk { why, changes: change_on_all(&[node], NODE_TIMEOUT, safe) })
+    Some(Risk::with_changes(why, change_on_all(&[node], NODE_TIMEOUT, safe)))
 }
 
 /// A primary that takes over has one replica less until the old one returns.
@@ -166,5 +182,5 @@ fn find_min_replicas_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
     let fewest = owners.map(|node| replicas_of(context.view, node.member).count() as u64).min().unwrap_or(0);
     let why =
         format!("{wanted} of {replicas} must be connected: no writes while one is down, or after a failover");
-    Some(Risk { why, changes: change_on_all(&nodes, MIN_REPLICAS, fewest.saturating_sub(1)) })
+    Some(Risk::with_changes(why, change_on_all(&nodes, MIN_REPLICAS, fewest.saturating_sub(1))))
 }

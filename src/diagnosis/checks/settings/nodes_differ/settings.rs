@@ -2,7 +2,7 @@
 //! in all versions. Limits that follow the size of a shard are compared within the shard.
 
 use super::{list_members, start_finding};
-use crate::checks::framework::setting_change::{SettingChange, with_changes};
+use crate::checks::framework::setting_change::{SettingChange, with_harmless_changes};
 use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
 
@@ -25,7 +25,7 @@ const CLIENT_SETTINGS: [(&str, bool); 9] = [
 type Group<'a> = BTreeMap<&'a str, Vec<Node<'a>>>;
 
 /// The finding about the settings that are not the same on these nodes.
-pub(super) fn compare(nodes: &[Node<'_>]) -> Option<Finding> {
+pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
     let (mut differences, mut evidence) = (Vec::new(), Vec::new());
     let (mut changes, mut changed) = (Vec::new(), Vec::new());
     for (setting, is_by_shard) in CLIENT_SETTINGS {
@@ -50,7 +50,7 @@ pub(super) fn compare(nodes: &[Node<'_>]) -> Option<Finding> {
     let finding = start_finding(&list_members(changed), "setting", differences.len(), &differences)
         .in_situation("settings_differ")
         .with_map("settings", evidence);
-    (!differences.is_empty()).then(|| with_changes(finding, &changes))
+    (!differences.is_empty()).then(|| with_harmless_changes(context, finding, &changes))
 }
 
 fn find_differing_groups<'a>(nodes: &[Node<'a>], setting: &str, is_by_shard: bool) -> Vec<Group<'a>> {

@@ -4,12 +4,17 @@ use super::start_finding;
 use crate::checks::data_loss::slots_to_give_back;
 use crate::checks::failover::{Candidates, group_candidates};
 use crate::checks::framework::remembered::last_owned_slots;
+use crate::checks::node_states::with_absent_nodes_of_its_shards;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_owner_that_lacks;
 use rce_cluster::shard::{Presence, failover_candidates, rank_replicas};
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
+    with_absent_nodes_of_its_shards(context, choose_new_owner(context, slots))
+}
+
+fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let holders = list_key_holders(context, slots);
     let has_holders = holders.is_some();
     let former = find_former_owners(context, slots);

@@ -1,17 +1,17 @@
 //! Computes what a new value of a setting would do to a node as it is now.
 
-use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::eviction::Eviction;
-use rce_cluster::model::formats::format_bytes;
-use rce_cluster::model::plural::format_count;
-use rce_cluster::shard::{MemoryUse, replicas_in_sync};
+use super::{MemoryUse, replicas_in_sync};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::eviction::Eviction;
+use crate::model::formats::format_bytes;
+use crate::model::plural::format_count;
 
 /// Milliseconds below which a node timeout is a mistake of the unit: any pause of a server would then cause a failover.
 const MIN_NODE_TIMEOUT: u64 = 500;
 
 /// The harm that a value would do to a node, as the words after "would". A replica suffers most of it only as a primary. `name` is in
 /// lower case.
-pub(super) fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &str) -> Option<String> {
+pub fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &str) -> Option<String> {
     let value = &*value.to_ascii_lowercase();
     if node.setting(name) == Some(value) {
         return None;

@@ -1,0 +1,23 @@
+//! The roles in the procedures that change slots, or that must precede such a change.
+
+use super::Call;
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::shard::is_absent;
+
+/// The argument are the absent nodes. An owner that is down has a finding of its own, which decides whether it is started or replaced.
+pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
+    let (waiting, joining): (Vec<_>, Vec<_>) =
+        call.nodes(0).into_iter().partition(|node| node.is_loading() || (node.owns_slots() && !node.is_up()));
+
+    call.name_nodes(role::ABSENT).with_nodes(role::JOINING, joining).with_nodes(role::WAITING, waiting)
+}
+
+pub(super) fn wait_before_rebalance(call: &Call<'_>) -> Finding {
+    let absent = call.view.members.iter().filter(|node| is_absent(call.view, node));
+    Finding::default().with_nodes(role::ABSENT, absent)
+}
+
+/// The arguments are the owner of the slots, and the primary that gets them.
+pub(super) fn close_slots(call: &Call<'_>) -> Finding {
+    call.name_nodes(role::OWNER).with_nodes(role::TARGET, call.nodes(1))
+}
