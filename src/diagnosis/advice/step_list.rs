@@ -299,13 +299,19 @@ impl<'a> StepList<'a> {
         let unsaved = self.finding.nodes_with_role(role::UNSAVED);
         let is_named = matches!(template.endangers, Endangered::Nodes(_));
         let mut nodes = endangered.to_vec();
-        // A step for a whole shard leaves its nodes alone that do not reply, and an owner keeps the keys of its slots when it returns.
+        // A step for a whole shard leaves its nodes alone that do not reply. A silent owner keeps the keys of its slots when it
+        // returns, but a stopped one can overwrite a file that it has not loaded.
         let behind = self.finding.nodes_with_role(role::MISSED_DELETION);
-        nodes.retain(|node| match node.owns_slots() {
-            _ if is_named || node.is_up() => true,
-            true => behind.contains(&node.id),
-            false => !template.reconnects_nodes,
+        nodes.retain(|node| {
+            if is_named || node.is_up() {
+                return true;
+            }
+            if node.owns_slots() {
+                return behind.contains(&node.id) || template.action == Some("start");
+            }
+            !template.reconnects_nodes
         });
+
         nodes.retain(|node| unsaved.contains(&node.id) && !self.progress.saved.contains(&node.id));
         nodes.retain(|node| !self.progress.returned.contains(&node.id));
         nodes.retain(|node| !self.keeps_keys_on_return(template, node));

@@ -50,6 +50,7 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
 
     // Keys in memory are newer than the files of the same node, unless it has lost the keys.
     let mut copied = list_offered(call, &progress.copied);
+    copied.retain(|node| !serves_its_files(call, node));
     copied.retain(|node| call.has_role(node, role::LOST_KEYS) || filed.iter().all(|it| it.id != node.id));
 
     // The copies in the list of a group can belong to other shards.
@@ -67,20 +68,19 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
         .with_nodes(role::UNDECIDED, filed.into_iter().chain(copied))
 }
 
-/// Those of the saved nodes whose copies the decision names. A primary that was started with its own files serves them already.
+/// Those of the saved nodes for which the list has no other decision.
 fn list_offered<'a>(call: &Call<'a>, saved: &[NodeId]) -> Vec<&'a Member> {
+    let nodes = saved.iter().filter_map(|id| call.view.member(*id));
+    nodes.filter(|node| !call.has_role(node, role::NOT_RESTORED)).collect()
+}
+
+/// Whether an earlier step has started a node with its own files, and the node stays a primary.
+fn serves_its_files(call: &Call<'_>, node: &Member) -> bool {
     let progress = call.progress;
-    let mut nodes = Vec::new();
-    for node in saved.iter().filter_map(|id| call.view.member(*id)) {
-        let serves_its_files = call.view.is_stopped(node)
-            && progress.returned.contains(&node.id)
-            && !progress.given_up.contains(&node.id)
-            && progress.find_next_primaries(node, call.view).iter().any(|primary| primary.id == node.id);
-        if !serves_its_files && !call.has_role(node, role::NOT_RESTORED) {
-            nodes.push(node);
-        }
-    }
-    nodes
+    call.view.is_stopped(node)
+        && progress.returned.contains(&node.id)
+        && !progress.given_up.contains(&node.id)
+        && progress.find_next_primaries(node, call.view).iter().any(|primary| primary.id == node.id)
 }
 
 /// Keeps only the best of the replicas of each primary. A restore overwrites nothing, so an older copy must not overtake that one.

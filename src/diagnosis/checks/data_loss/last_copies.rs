@@ -177,21 +177,27 @@ pub(in crate::checks) fn find_primary_with_loss<'a>(
     } else {
         last_keys(context, replica.id) == NeverSeen
             && !context.history.data_losses.contains_key(&primary.id)
-            && has_started_empty_since_failure(context, primary, replica)
+            && was_emptied_since_failure(context, primary, replica)
     };
 
     (lacks_keys && may_have_last_copy(context, replica)).then_some(primary)
 }
 
-/// Whether a primary has started without a file, and a replica that is down has not copied it since.
-fn has_started_empty_since_failure(context: &Context<'_>, primary: &Member, replica: &Member) -> bool {
+/// Whether a primary is empty after a flush, or has started without a file since a replica that is down last replied.
+fn was_emptied_since_failure(context: &Context<'_>, primary: &Member, replica: &Member) -> bool {
+    /// Servers count their uptime in whole seconds.
+    const ROUNDING: f64 = 1.0;
+
+    if primary.keys() == Some(0) && primary.has_run_flush() {
+        return true;
+    }
+
     let Some(snapshot) = primary.snapshot_with_info() else { return false };
-    let is_later = match (snapshot.uptime_seconds(), seconds_since_last_reply(context, replica.id)) {
-        (Some(uptime), Some(silent)) => uptime as f64 <= silent.ceil(),
+    let has_started_later = match (snapshot.uptime_seconds(), seconds_since_last_reply(context, replica.id)) {
+        (Some(uptime), Some(silent)) => uptime as f64 <= silent.ceil() + ROUNDING,
         _ => snapshot.unsigned("sync_full") == Some(0),
     };
-
-    is_later && has_started_without_file(primary)
+    has_started_later && has_started_without_file(primary)
 }
 
 fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {

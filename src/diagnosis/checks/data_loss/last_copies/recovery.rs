@@ -5,7 +5,7 @@
 
 use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::{group_candidates, has_missed_writes};
-use crate::checks::framework::remembered::replicated_writes;
+use crate::checks::framework::remembered::{last_keys, replicated_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
@@ -85,7 +85,7 @@ fn may_replace(context: &Context<'_>, replica: &Member, primary: &Member) -> boo
     if has_the_only_files(context, replica, primary) {
         return true;
     }
-    if has_missed_writes(context, replica, primary) {
+    if has_missed_writes(context, replica, primary) || was_seen_without_link(context, replica, primary) {
         return false;
     }
     if find_persistence(context, primary) != Some(Persistence::EveryWrite) {
@@ -93,8 +93,21 @@ fn may_replace(context: &Context<'_>, replica: &Member, primary: &Member) -> boo
     }
 
     // The AOF has all writes. Only the election of a replica that has them, too, is faster than the start and as safe.
-    let has_lagged = matches!(replicated_writes(context, primary.id), Seen { value: false, .. });
-    !has_lagged && replica.is_up() && Votes::for_replica(context.view, replica).has_quorum()
+    !has_lagged(context, primary) && replica.is_up() && Votes::for_replica(context.view, replica).has_quorum()
+}
+
+/// Whether a replica lacks writes that a poll has shown, and its link did not end together with the primary. A link that gets no
+/// packets counts as up until `repl-timeout`, so it can also end after the primary.
+fn was_seen_without_link(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+    let Seen { age: since_reply, .. } = last_keys(context, primary.id) else { return false };
+    let Some(down) = replica.link().and_then(|link| link.down_seconds) else { return false };
+
+    has_lagged(context, primary) && (down as f64 - since_reply).abs() > 2.0 * context.interval.as_secs_f64()
+}
+
+/// Whether no replica had the last writes of a primary that a poll has shown.
+fn has_lagged(context: &Context<'_>, primary: &Member) -> bool {
+    matches!(replicated_writes(context, primary.id), Seen { value: false, .. })
 }
 
 /// Whether the primary cannot be started, or writes no files while the replica does.
