@@ -3,6 +3,7 @@
 //! each of these polls.
 
 mod first_operation;
+mod five_rules;
 pub(crate) mod headlines;
 pub(crate) mod hostile_names;
 mod missed_poll;

@@ -88,9 +88,7 @@ pub(crate) fn remove_quoted(line: &str) -> String {
 
 /// Returns what makes a command line more than one program with its arguments. `timeout SECONDS` may precede the program.
 pub(crate) fn find_shell_syntax(line: &str) -> Option<String> {
-    // A person types this one into a shell on a host, and no option shortens its output.
-    let is_filtered = line.contains("redis-check-rdb");
-    let line = remove_quoted(&line.replacen(" | grep -o ", " ", usize::from(is_filtered)));
+    let line = remove_quoted(line);
     if let Some(c) = line.chars().find(|c| "|&;<>()$`'\"\n".contains(*c)) {
         return Some(c.to_string());
     }

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Mutex;
 
-use redis_cluster_exporter::advice::{self, Causes, MarkedStep, Step};
+use redis_cluster_exporter::advice::{self, Causes, Step};
 use redis_cluster_exporter::checks::CheckResult;
 use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
 use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::model::finding::{Finding, Placeholder};
 use redis_cluster_exporter::operations::arguments::Operation;
-use redis_cluster_exporter::operations::nodes::find_node;
 use redis_cluster_exporter::poll_result::PollResult;
 
 use super::first_operation::find_refusal;
+use super::five_rules::{find_early_change_of_slots, list_broken_rules};
 use super::step_rules::{count_sentences, find_placeholder, find_shell_syntax, remove_code, remove_quoted};
 
 const MAX_SENTENCES: usize = 3;
@@ -70,7 +70,8 @@ fn assert_finding_has_steps(
     // The last resort that replaces a node follows the promotion of its successor.
     let promotes =
         marked.iter().flat_map(|step| &step.calls).any(|it| matches!(it.operation, Operation::Promote(_)));
-    faults.extend(find_second_restore(&marked, view));
+    faults.extend(list_broken_rules(&marked, view));
+    faults.extend(find_early_change_of_slots(&marked, finding, view));
     let mut steps = Vec::from_iter(marked.into_iter().map(|marked| marked.step));
     if steps.is_empty() {
         if is_replaced {
@@ -88,6 +89,7 @@ fn assert_finding_has_steps(
                 .flat_map(|step| &step.calls)
                 .any(|it| matches!(it.operation, Operation::Forget(_)));
         faults.extend(find_refusal(&last_resort.steps, view).filter(|_| !is_replaced && !follows_steps));
+        faults.extend(list_broken_rules(&last_resort.steps, view));
         steps.extend(last_resort.steps.into_iter().map(|marked| marked.step));
     }
     for step in &steps {
@@ -100,27 +102,6 @@ fn assert_finding_has_steps(
     let reached =
         if has_own_steps { (code, finding.situation) } else { ("node_failed", "nodes_are_away_together") };
     REACHED.lock().unwrap().insert(reached);
-}
-
-/// A second restore brings back the keys that clients have deleted since the first one.
-fn find_second_restore(steps: &[MarkedStep], view: &ClusterView) -> Option<String> {
-    let mut restored = BTreeSet::new();
-    for step in steps {
-        let mut nodes = BTreeSet::new();
-        for call in step.calls.iter().flat_map(|call| call.split().unwrap()) {
-            let name = match &call.operation {
-                Operation::Rejoin(it) if !it.no_restore => &it.node,
-                Operation::Restore(it) => it.source.split('-').nth(1).unwrap_or("none"),
-                _ => continue,
-            };
-            nodes.extend(find_node(view, name).map(|node| node.id));
-        }
-        if !restored.is_disjoint(&nodes) {
-            return Some(format!("it restores the same keys again: {}", step.step.text));
-        }
-        restored.extend(nodes);
-    }
-    None
 }
 
 fn list_group_roles(finding: &Finding) -> &[(&'static str, Placeholder)] {

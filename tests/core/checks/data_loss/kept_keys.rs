@@ -5,7 +5,7 @@ use redis_cluster_exporter::model::slots::SlotSet;
 
 use crate::checks::polls::{PollSequence, healthy};
 use crate::checks::timeline::with_keys;
-use crate::common::scenario::{CheckedPoll, commands, evidence};
+use crate::common::scenario::{CheckedPoll, evidence};
 use crate::common::simulated_cluster::Cluster;
 
 const CODE: &str = "orphaned_keys";
@@ -39,13 +39,13 @@ fn lost_keys_on_a_replica_are_reported_until_it_no_longer_has_them() {
     let finding = checked.finding(CODE);
     assert_eq!(finding.situation, "replica_keeps_lost_keys");
     assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("1000".into(), "6000".into()));
-    let move_orphans = "redis-cluster-exporter repair move-orphans 10.0.0.4:6379 --yes";
+    let move_orphans = "redis-cluster-exporter repair move-orphans 10.0.0.4:6379";
     assert_eq!(
-        commands(&checked, CODE),
-        ["redis-cluster-exporter repair promote 10.0.0.4:6379 --yes", move_orphans]
+        checked.shown_commands(CODE),
+        ["redis-cluster-exporter repair promote 10.0.0.4:6379", move_orphans]
     );
     let promoted = cluster.promote("r1");
-    assert_eq!(commands(&polls.poll(&promoted), CODE), [move_orphans]);
+    assert_eq!(polls.poll(&promoted).shown_commands(CODE), [move_orphans]);
     assert!(count(&mut polls, &with_keys(promoted, &["r1"], 200), 0, 1000).is_clear(CODE));
 }
 

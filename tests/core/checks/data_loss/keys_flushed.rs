@@ -227,7 +227,14 @@ fn rdb_file_is_protected_until_it_is_overwritten() {
 fn flushall_leaves_the_rdb_file_of_a_node_without_save_points() {
     let before = healthy().setting("r1", "save", "");
     let (_, checked) = poll_change(&before, &flushed(before.clone(), &SHARD, "flushall", 0));
-    checked.assert_steps(CODE, &["Copy the RDB file of `10.0.0.4:6379`", "Restore the keys"]);
+    checked.assert_steps(
+        CODE,
+        &[
+            "Find out whether `10.0.0.1:6379` was flushed on purpose",
+            "Copy the RDB file of `10.0.0.4:6379`",
+            "Decide whether to restore",
+        ],
+    );
     let never_saved = before.info("r1", "uptime_in_seconds", "75");
     let (_, checked) = poll_change(&never_saved, &flushed(never_saved.clone(), &SHARD, "flushall", 0));
     assert_eq!(situation(&checked), "only_backups_have_the_keys");
@@ -263,7 +270,14 @@ fn replica_that_missed_the_flush_is_guarded() {
     let (mut timeline, _) = poll_change(&healthy(), &down);
     let checked = timeline.poll(&flushed(down, &["m1"], "flushall", 3), 3);
     assert_eq!(situation(&checked), "silent_replica_may_have_missed_the_flush");
-    checked.assert_steps(CODE, &["Copy the data directory of `10.0.0.4:6379`", "Restore the keys"]);
+    checked.assert_steps(
+        CODE,
+        &[
+            "Find out whether `10.0.0.1:6379` was flushed on purpose",
+            "Copy the data directory of `10.0.0.4:6379`",
+            "Decide whether to restore",
+        ],
+    );
 }
 
 #[test]

@@ -25,8 +25,8 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     let finding = alone.finding("orphaned_keys");
     assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "6000".into()));
     assert_eq!(finding.situation, "another_node_owns_the_slots");
-    let move_orphans = ["redis-cluster-exporter repair move-orphans 10.0.0.1:6379 --yes"];
-    assert_eq!(commands(&alone, "orphaned_keys"), move_orphans);
+    let move_orphans = ["redis-cluster-exporter repair move-orphans 10.0.0.1:6379"];
+    assert_eq!(alone.shown_commands("orphaned_keys"), move_orphans);
     let loaded = cluster.clone().info("m1", "rdb_last_load_keys_loaded", "140");
     PollSequence::default()
         .poll_with(&loaded, counted(140))
@@ -57,7 +57,7 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     }
     let hidden = PollSequence::default().poll_with(&cluster, counted_up_to(5460));
     assert_eq!(hidden.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
-    assert_eq!(commands(&hidden, "orphaned_keys"), move_orphans);
+    assert_eq!(hidden.shown_commands("orphaned_keys"), move_orphans);
 
     // Keys in a slot without an owner are reported after one count, and `slots_uncovered` shows which node has them.
     let lost = healthy().unassign(400..=400).key_count("m1", 400, 40);

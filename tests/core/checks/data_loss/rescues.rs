@@ -1,14 +1,14 @@
 //! A node is rescued if it has writes that its successor never got, or if that successor has lost something since. A node that
 //! was merely away is not rescued, however many keys clients have deleted meanwhile.
 
-mod proofs;
+mod decisions;
 
 use redis_cluster_exporter::advice::find_marked_steps;
 use redis_cluster_exporter::operations::holds::check_release;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, commands, evidence};
+use crate::common::scenario::{CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
 
 const OLD_HISTORY: &str = "1111111111111111111111111111111111111111";
@@ -63,46 +63,33 @@ fn play(healthy: Cluster, changes: &[Change]) -> CheckedPoll {
     checked
 }
 
-/// Whether the steps save keys, and then restore them or offer that.
+/// Whether the steps save keys, and offer to restore them. Every scenario fails if a step restores keys by itself.
 fn is_rescued(checked: &CheckedPoll, code: &str) -> bool {
-    is_restored(checked, code) || is_choice(checked, code)
-}
-
-/// Whether a program that follows the steps restores keys.
-fn is_restored(checked: &CheckedPoll, code: &str) -> bool {
-    let restores = |line: &String| line.contains("repair rejoin") || line.contains("repair restore");
     let result = checked.0.check_results.iter().find(|it| it.check.code == code).unwrap();
     let steps = find_marked_steps(result, &checked.findings(code)[0], &checked.0.view);
-    let mut lines = steps.iter().flat_map(|it| &it.step.commands).map(|command| &command.line);
-    lines.any(|line| restores(line) && !line.contains("--no-restore"))
-}
-
-fn is_choice(checked: &CheckedPoll, code: &str) -> bool {
-    checked.shown_steps(code).iter().any(|step| step.starts_with("Decide whether to"))
+    steps.iter().any(|marked| marked.step.text.starts_with("Decide whether to restore"))
 }
 
 #[test]
-fn keys_are_restored_without_a_decision_only_if_their_shard_has_lost_its_data() {
+fn restore_is_a_decision_whatever_has_happened_to_the_shard() {
     fn load(cluster: Cluster, keys: u64) -> Cluster {
         restart(cluster, "m1", keys).info("m1", "rdb_last_load_keys_loaded", &keys.to_string())
     }
     let refill: Change = |it| with_keys(it, &["m1"], 1000);
-    let events: [(&str, bool, &[Change]); 5] = [
-        ("a start from a file", false, &[|it| load(it, 800)]),
-        ("deletes after a start from a file", false, &[|it| load(it, 1000), |it| delete(it, "m1", 100)]),
-        ("new keys after an empty start", true, &[|it| load(it, 0), refill]),
+    let events: [(&str, &[Change]); 5] = [
+        ("a start from a file", &[|it| load(it, 800)]),
+        ("deletes after a start from a file", &[|it| load(it, 1000), |it| delete(it, "m1", 100)]),
+        ("new keys after an empty start", &[|it| load(it, 0), refill]),
         (
             "new keys after a flush",
-            true,
             &[|it| with_keys(run(it, "m1", "flushall"), &["m1"], 0).offset("m1", START + 5000), refill],
         ),
-        ("slots are taken", true, &[take_slots]),
+        ("slots are taken", &[take_slots]),
     ];
     for (absence, code, leave) in ABSENCES {
-        for (event, is_lost, changes) in events {
+        for (event, changes) in events {
             let checked = play(filled(1, false), &[&[leave], changes].concat());
-            assert_eq!(is_restored(&checked, code), is_lost, "{absence}, {event}");
-            assert!(is_lost || is_choice(&checked, code), "{absence}, {event}");
+            assert!(is_rescued(&checked, code), "{absence}, {event}");
         }
     }
 }
@@ -131,7 +118,6 @@ fn split_brain_ends_with_one_decision_that_has_the_figures() {
         "split_brain",
         &["Save", "Let", "Repair the network", "Let", "Decide whether to restore"],
     );
-    assert!(!is_restored(&checked, "split_brain"));
     let decision = checked.shown_steps("split_brain").pop().unwrap();
     assert!(
         ["1,000 keys", "500 B", "702 delete commands"].iter().all(|it| decision.contains(it)),
@@ -150,7 +136,7 @@ fn replica_that_was_merely_away_is_not_rescued() {
     for (absence, code, leave) in ABSENCES {
         for (event, changes) in events {
             let checked = play(filled(1, true), &[&[leave], changes].concat());
-            assert!(!is_rescued(&checked, code) && !is_choice(&checked, code), "{absence}, {event}");
+            assert!(!is_rescued(&checked, code), "{absence}, {event}");
         }
     }
 }
@@ -193,7 +179,7 @@ fn without_history_a_restart_with_an_aof_makes_the_rescue_a_choice() {
         let deleted = delete(restart(leave(filled(1, true)), "m1", 1000), "m1", 100);
         let checked =
             analyze(&deleted.info("m1", "cmdstat_del", "calls=900,usec=9,rejected_calls=0,failed_calls=0"));
-        assert!(is_choice(&checked, code) && checked.findings("data_lost").is_empty(), "{absence}");
+        assert!(is_rescued(&checked, code) && checked.findings("data_lost").is_empty(), "{absence}");
     }
 }
 
@@ -206,7 +192,6 @@ fn state_file_keeps_the_reason_for_a_rescue() {
         timeline.restart(60);
         let checked = timeline.poll(&restart(away, "m1", 1000), 2);
         assert_eq!(is_rescued(&checked, "node_failed"), !has_aof);
-        assert!(!is_restored(&checked, "node_failed"));
     }
 }
 
@@ -243,19 +228,6 @@ fn replica_is_rescued_after_a_failover_only_if_the_new_primary_lacks_its_writes(
 }
 
 #[test]
-fn failover_that_a_replica_has_missed_is_no_loss_of_slots() {
-    let cluster = filled(2, false).promote("r1_1").split(&["r1_2"]).link("r1_2", Link::Down { seconds: 60 });
-    let cluster = cluster
-        .told("r1_2", "m1", |row| (row.primary, row.slots) = (None, [(0, 5460)].into_iter().collect()))
-        .told("r1_2", "r1_1", |row| {
-            (row.primary, row.slots) = (Some("m1".to_owned()), [].into_iter().collect());
-        })
-        .told("r1_2", "r1_2", |row| row.primary = Some("m1".to_owned()));
-    let checked = play(cluster, &[]);
-    assert!(!is_restored(&checked, "partitioned"), "{:#?}", commands(&checked, "partitioned"));
-}
-
-#[test]
 fn node_that_has_loaded_an_older_file_of_its_successor_waits_without_keys_of_its_own() {
     let returned = with_keys(filled(1, false), &["r1"], 900)
         .link("r1", Link::NeverUp)
@@ -273,10 +245,10 @@ fn node_that_has_loaded_an_older_file_of_its_successor_waits_without_keys_of_its
 }
 
 #[test]
-fn without_history_a_primary_that_has_started_empty_makes_the_rescue_certain() {
+fn without_history_a_primary_that_has_started_empty_is_a_reason_for_a_rescue() {
     for has_aof in [false, true] {
         let emptied = restart(failed(filled(1, has_aof), "r1"), "m1", 0);
-        assert!(is_restored(&play(emptied, &[]), "node_failed"), "{has_aof}");
+        assert!(is_rescued(&play(emptied, &[]), "node_failed"), "{has_aof}");
     }
 }
 

@@ -49,10 +49,10 @@ fn without_a_quorum_only_a_primary_with_an_aof_is_started_first() {
         ("Promote `10.0.0.4:6379`, `10.0.0.5:6379` without", "Start `10.0.0.1:6379`, `10.0.0.2:6379`");
     for how in ["aof", "rdb", "nothing"] {
         let (healthy, broken) = (saving(how), lose_quorum(saving(how)));
-        let expected = if how == "aof" { vec![start] } else { vec![promote, start] };
+        let expected = if how == "aof" { vec![COPYING[0], start] } else { vec![promote, start] };
         watch(&healthy, &broken).assert_steps("quorum_lost", &expected);
-        let unseen =
-            if how == "aof" { ["Save the keys", start, "Restore"] } else { [promote, COPYING[0], start] };
+        let first = if how == "aof" { "Save the keys" } else { promote };
+        let unseen = [first, COPYING[0], start, COPYING[2]];
         analyze(&broken).assert_steps("quorum_lost", &unseen);
     }
 }
@@ -67,7 +67,9 @@ fn replicas_are_saved_if_the_aof_was_seen_long_before_the_failure() {
 }
 
 #[test]
-fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
+fn stopped_replica_comes_back_first_if_only_replicas_write_files() {
+    let on_replicas =
+        ["r1", "r2", "r3"].iter().fold(saving("nothing"), |it, name| it.setting(name, "save", "3600 1"));
     let mut steps = vec![
         "Set `cluster-require-full-coverage` to `no`",
         "Start `10.0.0.4:6379`",
@@ -79,15 +81,16 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
         "Decide whether to restore",
     ];
     steps.insert(1, "Make sure that there is free disk space on `10.0.0.1:6379`, `10.0.0.4:6379`");
-    analyze(&failed(failed(saving("nothing"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
-    // The replica can still have the file of its last full sync.
+    analyze(&failed(failed(on_replicas.clone(), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+
+    // The file of its last full sync can be months old.
     let without_files = watch(&saving("nothing"), &failed(failed(saving("nothing"), "m1"), "r1"));
-    assert_eq!(without_files.finding(UNCOVERED).situation, "silent_replica_may_have_the_keys");
+    assert_eq!(without_files.finding(UNCOVERED).situation, "only_a_backup_has_the_keys");
     let unseen = analyze(&failed(failed(saving("aof"), "m1"), "r1"));
     assert_eq!(unseen.finding(UNCOVERED).situation, "owner_has_the_keys");
     let with_aof = watch(&saving("aof"), &failed(failed(saving("aof"), "m1"), "r1"));
     assert_eq!(with_aof.finding(UNCOVERED).situation, "owner_has_the_keys");
-    let without_quorum = lose_quorum(saving("nothing")).kill("r1");
+    let without_quorum = lose_quorum(on_replicas).kill("r1");
     let steps = analyze(&without_quorum).shown_steps("quorum_lost");
     assert!(steps.iter().any(|step| step.starts_with("Start `10.0.0.4:6379`")), "{steps:#?}");
     assert!(steps.iter().all(|step| !step.starts_with("Start `10.0.0.1:6379`")), "{steps:#?}");
@@ -97,13 +100,13 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
 fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
     let dead_replica = failed(saving("rdb"), "r1");
     watch(&saving("rdb"), &dead_replica).assert_steps("node_failed", &REJOINING);
-    analyze(&dead_replica).assert_steps("node_failed", &COPYING[..2]);
+    analyze(&dead_replica).assert_steps("node_failed", &COPYING);
     // A primary that has loaded its RDB file lacks the last writes, although it has nearly as many keys.
     let young_primary =
         restarted(dead_replica, "m1", 16_000).info("m1", "rdb_last_load_keys_loaded", "16000");
     watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &RESCUING);
     let emptied = analyze(&restarted(young_primary, "m1", 0));
-    emptied.assert_steps("node_failed", &RESCUING[..3]);
+    emptied.assert_steps("node_failed", &RESCUING);
     let promoted = saving("rdb").kill("m1").promote("r1").info("r1", "second_repl_offset", "1");
     analyze(&promoted).assert_steps("node_failed", &COPYING);
 }
@@ -112,12 +115,19 @@ fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
 fn replica_with_far_more_keys_is_saved_before_its_link_is_repaired() {
     let cluster = with_keys(saving("rdb").link("r1", Link::Down { seconds: 30 }), &["m1"], 7);
     // Clients have deleted them, perhaps by mistake.
-    analyze(&cluster)
-        .assert_steps("replica_link_down", &["Read in the log", "Save the keys", "Open the network"]);
+    analyze(&cluster).assert_steps(
+        "replica_link_down",
+        &["Read in the log", "Save the keys", "Open the network", "Decide whether to restore"],
+    );
     let flushed = cluster.info("m1", "cmdstat_flushall", "calls=1,usec=9,rejected_calls=0,failed_calls=0");
     analyze(&flushed).assert_steps(
         "replica_link_down",
-        &["Read in the log", "Save the keys of `10.0.0.4:6379`", "Open the network", "Restore"],
+        &[
+            "Read in the log",
+            "Save the keys of `10.0.0.4:6379`",
+            "Open the network",
+            "Decide whether to restore",
+        ],
     );
 }
 
@@ -182,7 +192,7 @@ fn replica_with_an_outdated_epoch_takes_over_only_with_its_keys_and_a_failed_pri
             .contains("outdated epoch 1 for its primary, and the voting primaries have 9")
     );
     assert!(checked.finding("failover_stalled").summary.contains("outdated epoch"));
-    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &COPYING[..2]].concat());
+    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &COPYING].concat());
     assert!(commands(&checked, UNCOVERED)[0].contains("--without-election"));
 
     let suspected = fail_primary(saving("nothing")).seen_by_all("m1", FailureFlag::Pfail);
@@ -213,7 +223,7 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &RESCUING].concat();
     checked.assert_steps(UNCOVERED, &steps);
     // An election and an epoch do not show whose replica it was.
-    analyze(&left_behind).assert_steps(UNCOVERED, &["Set", "Start `10.0.0.1:6379`", "Set"]);
+    analyze(&left_behind).assert_steps(UNCOVERED, &["Set", COPYING[0], "Start `10.0.0.1:6379`", "Set"]);
 
     // A small shard without a replica has not failed over to another shard.
     let small = promoted.join("m4").assign("m4", 100..=119);

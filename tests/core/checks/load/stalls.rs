@@ -228,3 +228,17 @@ fn node_that_kept_serving_while_only_the_exporter_missed_it_had_no_stall() {
     workload.cluster = healthy;
     assert_eq!(count_events(&workload.poll(&usual, 2)), 0);
 }
+
+#[test]
+fn stalls_that_have_paged_get_no_ticket_during_or_after_the_page() {
+    let mut workload = Workload::new();
+    for _ in 0..3 {
+        workload.poll(&KEYS, 1);
+        workload.poll(&USUAL, 2);
+    }
+    workload.poll(&USUAL, 1).assert_steps("node_stalled", &["See slots_flapping"]);
+
+    let afterwards = workload.poll(&USUAL, 125);
+    assert!(afterwards.findings("slots_flapping").is_empty());
+    assert!(afterwards.findings("node_stalled").is_empty());
+}

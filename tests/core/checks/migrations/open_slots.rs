@@ -41,6 +41,8 @@ fn slots_stay_with_their_owner_if_the_target_is_its_replica() {
 fn slots_are_not_closed_while_a_failed_target_may_have_their_keys() {
     let cluster = Cluster::healthy(3, 1).join("new").migrating("m1", 300, "new");
     let checked = analyze(&cluster.kill("new").seen_by_all("new", FailureFlag::Fail));
-    assert!(steps(&checked, STALLED).iter().any(|step| step.text.contains("may have keys of the slots")));
+    assert!(
+        steps(&checked, STALLED).iter().any(|step| step.text.contains("Change no slot before it is back"))
+    );
     assert!(!commands(&checked, STALLED).concat().contains("close-slots"));
 }

@@ -26,8 +26,14 @@ fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
     assert_eq!(evidence(finding, "reasons"), "failed_over: 300");
     let owner = format!("{}, id {}", after.address("r1"), after.id("r1"));
     assert_eq!(evidence(finding, "owner"), owner);
-    // The new owner and the target go on where the failed node stopped.
-    let commands = commands(&checked, "migration_stalled");
+    checked.assert_steps(
+        "migration_stalled",
+        &["Copy the data", "Start `10.0.0.1:6379`", "Read the alerts again", "Decide"],
+    );
+
+    // When the failed node is back, the new owner and the target go on where it stopped.
+    let back = healthy().promote("r1").importing("m2", 300, "m1");
+    let commands = commands(&poll_twice(&back, &back), "migration_stalled");
     assert_eq!(commands, ["redis-cluster-exporter repair close-slots 10.0.0.4:6379 10.0.0.2:6379 --yes"]);
 }
 
@@ -69,7 +75,7 @@ fn target_that_has_missed_the_failover_of_its_source_leads_to_the_open_slot() {
         cluster.told("m2", "r1", |row| row.slots = others).cluster_info("m2", "cluster_state", "fail")
     };
     let source_is_down = missed(healthy().kill("m1")).told("m2", "m1", |row| row.slots.insert(300));
-    for cluster in [missed(healthy()), source_is_down] {
+    for (cluster, waits) in [(missed(healthy()), false), (source_is_down, true)] {
         let mut timeline = Timeline::new();
         let checked = timeline.poll(&cluster, 12);
         let with_errors = timeline.poll(&cluster.info("m2", "errorstat_CLUSTERDOWN", "count=50"), 1);
@@ -81,7 +87,8 @@ fn target_that_has_missed_the_failover_of_its_source_leads_to_the_open_slot() {
         }
         for code in ["commands_refused", "slot_maps_disagree", "migration_stalled"] {
             let close = "redis-cluster-exporter repair close-slots 10.0.0.4:6379 10.0.0.2:6379 --yes";
-            assert_eq!(commands(&checked, code), [close], "{code}");
+            let expected = if waits { "" } else { close };
+            assert_eq!(commands(&checked, code).concat(), expected, "{code}");
         }
     }
 }
@@ -273,5 +280,27 @@ fn keys_that_leave_a_slot_are_progress_only_if_they_were_migrated() {
             let is_reported = !checked.findings("migration_stalled").is_empty();
             assert_eq!(is_reported, is_stalled && poll * interval > 900, "{what}, poll {poll}");
         }
+    }
+}
+
+#[test]
+fn former_target_comes_back_before_its_slot_is_closed() {
+    let cluster =
+        healthy().kill("m2").seen_by_all("m2", FailureFlag::Fail).promote("r2").migrating("m1", 300, "r2");
+    let checked = poll_twice(&cluster, &cluster);
+
+    checked.assert_steps(
+        "migration_stalled",
+        &["Copy the data", "Start `10.0.0.2:6379`", "Read the alerts again", "Decide"],
+    );
+}
+
+#[test]
+fn slot_waits_only_for_the_nodes_of_its_two_shards() {
+    for (name, waits) in [("r1", true), ("r2", true), ("r3", false)] {
+        let cluster = healthy().migrating("m1", 300, "m2").kill(name).seen_by_all(name, FailureFlag::Fail);
+        let lines = commands(&poll_twice(&cluster, &cluster), "migration_stalled").concat();
+
+        assert_eq!(lines.contains("close-slots"), !waits, "{name}");
     }
 }

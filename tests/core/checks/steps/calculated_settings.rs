@@ -117,7 +117,7 @@ fn each_change_of_a_setting_has_its_own_caution() {
         Vec::from_iter(first.commands.into_iter().map(|command| command.comment))
     };
     let timeout = healthy().setting("m1", "repl-timeout", "10");
-    let lower = timeout.clone().setting("m1", "maxmemory", "1000");
+    let lower = timeout.clone().setting("m1", "maxmemory", "900000000");
     assert_eq!(list_comments(lower), ["Caution: a lower maxmemory evicts keys or refuses writes", ""]);
     let half = timeout.setting("r1", "repl-timeout", "10").setting("r2", "repl-timeout", "10");
     assert_eq!(list_comments(half), ["put the right value in place of VALUE"; 3]);
@@ -236,4 +236,35 @@ fn repeated_full_syncs_do_not_hide_that_the_primary_is_empty() {
         (find_cause("replica_link_down"), find_cause("resync_loop")),
         (None, Some("replica_link_down"))
     );
+}
+
+#[test]
+fn value_of_other_nodes_has_no_command_if_it_would_stop_writes() {
+    let strict = ["m1", "r1", "m2", "r2", "r3"]
+        .iter()
+        .fold(healthy(), |it, name| it.setting(name, "min-replicas-to-write", "2"));
+    let too_small = healthy().setting("m1", "maxmemory", "1000");
+
+    for cluster in [strict, too_small] {
+        let checked = analyze(&cluster);
+        checked.assert_steps("config_drift", &["Leave "]);
+        assert!(checked.finding("config_drift").summary.contains(" would "));
+    }
+}
+
+#[test]
+fn maxmemory_is_recommended_only_if_the_host_has_room() {
+    for (host, has_room) in [("1180000000", false), ("1400000000", false), ("1900000000", true)] {
+        let mut cluster = healthy();
+        for name in ["m1", "r1"] {
+            cluster = cluster.setting(name, "maxmemory", "0").info(name, "maxmemory", "0");
+            cluster =
+                cluster.info(name, "used_memory", "1000000000").info(name, "used_memory_rss", "1000000000");
+            cluster = cluster.info(name, "total_system_memory", host);
+        }
+        let checked = written(&cluster, 0);
+
+        assert_eq!(commands(&checked, "config_risky").concat().contains("SET maxmemory"), has_room, "{host}");
+        assert_eq!(steps(&checked, "config_risky")[0].text.contains("no room"), !has_room, "{host}");
+    }
 }

@@ -189,10 +189,19 @@ fn failed_atomic_migration_is_started_again() {
 }
 
 #[test]
-fn link_to_an_empty_primary_is_not_repaired() {
+fn link_to_an_empty_primary_is_repaired_only_after_a_save() {
     let down = healthy().link("r1", Link::Down { seconds: 30 });
     let empty = analyze(&with_keys(down.clone(), "m1", 0).info("m1", "cmdstat_flushall", "calls=1,usec=9"));
-    empty.assert_steps("replica_link_down", &["Promote `10.0.0.4:6379`"]);
+    empty.assert_steps(
+        "replica_link_down",
+        &[
+            "Let `10.0.0.1:6379` hold",
+            "Save the keys",
+            "Repair the link",
+            "Let `10.0.0.4:6379` rejoin",
+            "Decide",
+        ],
+    );
     assert!(empty.finding("replica_link_down").guards_last_copy);
     let commands = scenario::commands(&analyze(&down), "replica_link_down");
     assert!(commands.iter().all(|command| !command.contains("promote")), "{commands:?}");

@@ -64,17 +64,12 @@ fn node_that_may_return_at_another_address_is_awaited_by_its_id() {
 }
 
 #[test]
-fn unseen_node_is_restored_only_if_its_slots_have_left_without_their_keys() {
+fn unseen_node_is_saved_when_it_rejoins() {
     let forced = healthy().info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9");
     let moved = lose(healthy(), "m1").assign("m2", 0..=5460);
-    for (cluster, is_restored) in [
-        (lose(healthy(), "r1"), false),
-        (lose(forced, "r1"), false),
-        (moved.clone().info("m2", "cmdstat_restore-asking", "calls=9,usec=9"), false),
-        (moved, true),
-    ] {
+    for cluster in [lose(healthy(), "r1"), lose(forced, "r1"), moved] {
         let lines = commands(&analyze(&cluster), "node_failed").concat();
-        assert!(lines.contains("repair rejoin") && lines.contains("--no-restore") != is_restored, "{lines}");
+        assert!(lines.contains("repair rejoin") && lines.contains("--no-restore"), "{lines}");
     }
 }
 

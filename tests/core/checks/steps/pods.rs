@@ -55,7 +55,9 @@ fn every_action_has_a_way_in_kubernetes() {
 #[test]
 fn step_that_keeps_a_pod_stopped_says_how() {
     let find = |cluster: Cluster| {
-        let cluster = cluster.names().iter().fold(cluster, |it, name| it.setting(name, "save", ""));
+        let cluster = cluster.names().iter().fold(cluster, |it, name| {
+            it.setting(name, "save", if name.starts_with('r') { "3600 1" } else { "" })
+        });
         let texts = analyze(&failed(failed(cluster, "m1"), "r1")).shown_steps("slots_uncovered");
         ["Keep `10.0.0.1:6379` (`redis-0`) from starting", "Do not start"]
             .map(|words| texts.iter().position(|text| text.contains(words)))

@@ -58,7 +58,10 @@ fn silent_primaries_are_resumed_when_the_quorum_is_lost() {
     let lose = |cluster: Cluster, name| cluster.hang(name).seen_by_all(name, FailureFlag::Pfail);
     let checked = analyze(&lose(lose(healthy(), "m1"), "m2"));
     assert!(!has_command(&checked, "quorum_lost", "promote"));
-    checked.assert_steps("quorum_lost", &["Look at the host of `10.0.0.1:6379`, `10.0.0.2:6379`"]);
+    checked.assert_steps(
+        "quorum_lost",
+        &["Look at the host of `10.0.0.1:6379`, `10.0.0.2:6379`: is it dead, or", "Decide whether to treat"],
+    );
     let last_resort = find_json(&checked, "quorum_lost")["last_resort"].to_string();
     let call = "--each 10.0.0.4:6379,10.0.0.5:6379 --replaces 10.0.0.1:6379,10.0.0.2:6379 --primary-is-gone --without-election";
     assert!(last_resort.contains(call), "{last_resort}");
@@ -91,7 +94,8 @@ fn missing_replica_of_a_dead_primary_is_brought_back_and_promoted_before_the_sha
 #[test]
 fn replica_that_is_cut_off_from_an_emptied_primary_is_reconnected_under_a_hold() {
     let cut_off = refill(healthy()).split(&["r1"]);
-    let steps = ["Let `10.0.0.1:6379` hold back", "Open the cluster bus", "Let `10.0.0.4:6379` rejoin"];
+    let steps =
+        ["Let `10.0.0.1:6379` hold back", "Open the cluster bus", "Let `10.0.0.4:6379` rejoin", "Decide"];
     analyze_second(&healthy(), &cut_off).assert_steps("data_lost", &steps);
     analyze(&cut_off).assert_steps("node_failed", &steps);
 }
@@ -104,7 +108,7 @@ fn replica_that_has_missed_a_flush_is_copied_because_a_partial_sync_passes_the_h
     assert_order(
         &checked,
         "node_failed",
-        &["Copy the data directory of `10.0.0.4:6379`", "Start", "Restore"],
+        &["Copy the data directory of `10.0.0.4:6379`", "Start", "Decide whether to restore"],
     );
 }
 
@@ -116,7 +120,11 @@ fn no_failover_is_forced_without_a_quorum() {
     assert!(
         has_command(&checked, "data_lost", "repair hold") && !has_command(&checked, "data_lost", "promote")
     );
-    assert!(checked.shown_steps("data_lost").last().unwrap().starts_with("Follow [quorum_lost]"));
+    assert_order(
+        &checked,
+        "data_lost",
+        &["Save the keys", "Follow [quorum_lost]", "Let `10.0.0.4:6379` rejoin"],
+    );
     assert!(checked.shown_steps("quorum_lost").iter().all(|step| !step.starts_with("Follow")));
 }
 
@@ -148,17 +156,19 @@ fn keys_of_a_split_brain_are_restored_only_with_a_quorum() {
 }
 
 #[test]
-fn replica_of_an_emptied_primary_takes_over_in_one_step() {
+fn replica_of_an_emptied_primary_is_saved_and_the_decision_counts_the_missing_keys() {
     let checked = analyze(&refill(healthy()).link("r1", Link::Down { seconds: 5 }));
-    let promote = "redis-cluster-exporter repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --primary-is-emptied --yes";
-    assert_eq!(commands(&checked, "replica_link_down"), [promote]);
+    let decision = checked.shown_steps("replica_link_down").pop().unwrap();
+
+    assert!(has_command(&checked, "replica_link_down", "repair save 10.0.0.4:6379"));
+    assert!(!has_command(&checked, "replica_link_down", "promote"));
+    assert!(decision.contains("its shard lacks at least 16,") && decision.contains("deleted"), "{decision}");
 }
 
 #[test]
 fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replica() {
     let split = healthy().server(Server::Redis84).split(&["m1"]).claims("r1", 0..=5460);
-    let (save, restore) =
-        ("Save the keys of `10.0.0.1:6379`", "Restore the keys that the cluster lacks from the file");
+    let (save, restore) = ("Save the keys of `10.0.0.1:6379`", "Decide whether to restore");
     let steps = [
         save,
         "Let `10.0.0.4:6379` hold back",
@@ -171,7 +181,7 @@ fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replic
     let one_slot = analyze(&healthy().server(Server::Redis84).epoch("m2", 9).claims("m2", 5460..=10921));
     one_slot.assert_steps("split_brain", &[save, "Repair the network", restore]);
     let tie = healthy().claims("m2", 5460..=10921).told("m2", "m2", |row| row.epoch = 1);
-    assert!(commands(&analyze(&tie), "split_brain").last().unwrap().contains("--if-lost"));
+    assert!(analyze(&tie).shown_commands("split_brain").last().unwrap().contains("restore --each"));
 }
 
 #[test]

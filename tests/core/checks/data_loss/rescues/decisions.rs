@@ -1,12 +1,9 @@
-//! Keys are put back, and an older copy is promoted, only after an observation that proves a loss.
+//! Fewer keys are no loss if their holder has all writes, and a person decides on every restore.
 
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 
-use super::{
-    ABSENCES, Change, OLD_HISTORY, START, delete, filled, fork, is_choice, is_rescued, is_restored, play,
-    restart,
-};
-use crate::checks::timeline::failed;
+use super::{ABSENCES, Change, OLD_HISTORY, START, delete, filled, fork, is_rescued, play, restart};
+use crate::checks::timeline::{failed, with_keys};
 use crate::common::scenario::{analyze, commands};
 use crate::common::simulated_cluster::{Cluster, Link};
 
@@ -43,7 +40,6 @@ fn fewer_keys_after_a_clean_restart_are_no_loss() {
             let watched = play(with_one_history(has_aof), &changes);
             assert!(!is_rescued(&watched, code), "{absence}, {event}");
             let unseen = analyze(&changes.iter().fold(with_one_history(has_aof), |it, change| change(it)));
-            assert!(!is_restored(&unseen, code), "{absence}, {event}");
             for checked in [watched, unseen] {
                 assert!(checked.findings("data_lost").is_empty(), "{absence}, {event}");
                 assert!(!commands(&checked, code).concat().contains("promote"), "{absence}, {event}");
@@ -53,11 +49,34 @@ fn fewer_keys_after_a_clean_restart_are_no_loss() {
 }
 
 #[test]
-fn second_copy_is_a_decision_after_the_first_one_was_restored() {
-    let emptied = restart(failed(filled(1, false), "r1"), "m1", 0);
-    assert!(is_restored(&analyze(&emptied), "node_failed"));
-    let restored = analyze(&emptied.info("m1", "cmdstat_restore", "calls=1000,usec=9"));
-    assert!(!is_restored(&restored, "node_failed") && is_choice(&restored, "node_failed"));
+fn fewer_keys_after_a_restart_are_a_loss_only_if_the_aof_is_shorter_or_new() {
+    let starts: [(&str, Change, bool); 3] = [
+        ("longer", |it| restart(it, "m1", 200).info("m1", "aof_current_size", "70000"), false),
+        ("shorter", |it| restart(it, "m1", 200).info("m1", "aof_current_size", "10000"), true),
+        ("new", |it| restart(it, "m1", 20).info("m1", "aof_current_size", "70000"), true),
+    ];
+    for (aof, start, is_loss) in starts {
+        let healthy = with_one_history(true).info("m1", "aof_current_size", "50000");
+        let checked = play(healthy, &[|it| failed(it, "r1"), start]);
+
+        assert_eq!(checked.findings("data_lost").len(), usize::from(is_loss), "{aof}");
+    }
+}
+
+#[test]
+fn fewer_keys_after_a_failover_are_a_loss_only_if_the_replica_has_lacked_writes_or_keys() {
+    let fail_over: Change = |it| with_keys(fork(failed(it, "m1").promote("r1"), "r1"), &["r1"], 100);
+    let drain: Change = |it| with_keys(it.kill("m1"), &["r1"], 100);
+    let befores = [
+        ("in sync", with_one_history(false), false),
+        ("behind", with_one_history(false).offset("m1", START + 5000), true),
+        ("without the keys", with_keys(with_one_history(false), &["r1"], 100), true),
+    ];
+    for (replica, before, is_loss) in befores {
+        let checked = play(before, &[drain, fail_over]);
+
+        assert_eq!(checked.findings("data_lost").len(), usize::from(is_loss), "{replica}");
+    }
 }
 
 #[test]
@@ -69,7 +88,7 @@ fn restarted_replicas_are_not_promoted_after_a_power_cut() {
             let checked = analyze(&cluster);
             let steps = checked.shown_steps(code);
             let find = |words| steps.iter().position(|step| step.starts_with(words));
-            assert!(find("Promote").is_none() && find("Compare").is_some() != has_aof, "{steps:#?}");
+            assert!(find("Promote").is_none(), "{steps:#?}");
             assert!(find("Save the keys").unwrap() < find("Start `10.0.0.1:6379`").unwrap(), "{steps:#?}");
         }
     }
@@ -86,14 +105,19 @@ fn split() -> Cluster {
 #[test]
 fn loser_is_saved_before_it_reconnects_while_the_winner_is_down() {
     let checked = analyze(&failed(split().seen_by_all("m1", FailureFlag::Fail), "r1"));
-    let order =
-        ["Save the keys of `10.0.0.1:6379`", "Start `10.0.0.4:6379`", "Open the cluster bus", "Decide"];
+    let order = [
+        "Save the keys of `10.0.0.1:6379`",
+        "Copy the data",
+        "Start `10.0.0.4:6379`",
+        "Open the cluster bus",
+        "Decide",
+    ];
     checked.assert_steps("slots_uncovered", &order);
 }
 
 #[test]
-fn loser_gets_a_decision_only_if_it_has_writes_or_takes_some() {
+fn loser_gets_a_decision_whether_it_has_writes_or_not() {
     let losers =
         [split(), split().offset("m1", START + 500), split().cluster_info("m1", "cluster_state", "ok")];
-    assert_eq!(losers.map(|it| is_choice(&analyze(&it), "split_brain")), [false, true, true]);
+    assert_eq!(losers.map(|it| is_rescued(&analyze(&it), "split_brain")), [true; 3]);
 }
