@@ -1,5 +1,6 @@
 //! The decisions of the operations on the topology. Each is a pure function of a [`ClusterView`](rce_cluster::model::cluster_view::ClusterView).
 
+pub mod absent;
 pub mod addresses;
 pub mod assign;
 pub mod close_slots;

@@ -173,3 +173,20 @@ fn container_that_calls_itself_by_its_old_address_is_corrected_before_a_handover
         "{commands}"
     );
 }
+
+#[test]
+fn indirect_replica_may_name_the_node_in_between() {
+    let chain = Cluster::healthy(3, 1).join_replica("far", "r1");
+    let cluster = with_keys(with_failed_m1(chain.kill("m1"), &["r1"]), "r1", 0);
+    let request = Request { replaces: Some(cluster.id("r1")), ..PLAIN };
+    assert_eq!(decide(&cluster, "far", request), "far CLUSTER REPLICATE m1; far CLUSTER FAILOVER FORCE");
+}
+
+#[test]
+fn tie_with_a_failed_primary_is_ended_only_without_an_election() {
+    let tied = stopped().claims("m2", 0..=9).epoch("m1", 50).epoch("m2", 50);
+    assert_begins(&decide(&tied, "m2", PLAIN), "refuse: m2 has the same epoch as m1");
+
+    let commands = decide(&tied, "m2", TAKEOVER);
+    assert!(commands.ends_with("m2 CLUSTER BUMPEPOCH") && !commands.contains("m3"), "{commands}");
+}

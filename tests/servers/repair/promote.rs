@@ -1,6 +1,8 @@
 //! `promote`.
 
-use super::harness::{Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys};
+use super::harness::{
+    Client, Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys,
+};
 use crate::common::real_servers::{Cluster, Shape, await_that, field, id, set, signal};
 
 const DELAY: &str = "repl-diskless-sync-delay";
@@ -18,6 +20,13 @@ fn boot_filled(shape: Shape) -> Cluster {
 
 fn is_primary(cluster: &Cluster, node: &str) -> bool {
     field(&cluster.cli(node, &["INFO"]), "role").as_deref() == Some("master")
+}
+
+fn await_same_current_epoch(cluster: &Cluster) {
+    let read = |node: &str| field(&cluster.cli(node, &["CLUSTER", "INFO"]), "cluster_current_epoch");
+    await_that("all nodes have one epoch", || {
+        cluster.nodes().iter().all(|node| read(node) == read(cluster.primary(0)))
+    });
 }
 
 fn await_serving(cluster: &Cluster, node: &str) {
@@ -77,7 +86,9 @@ fn working_primary_only_hands_over() {
     write_keys(&cluster, old, "b", "new", 50);
     for flags in ["", "--primary-is-gone --without-election", "--primary-is-blocked", "--primary-is-emptied"]
     {
-        operator.run(&format!("promote {new} --replaces {old} {flags} --yes")).expect(1, "Refused");
+        operator
+            .run(&format!("promote {new} --replaces {old} {flags} --yes"))
+            .expect(1, "Next step: Run `check`");
     }
     assert!(is_primary(&cluster, old) && !is_primary(&cluster, new));
     set(&cluster, new, "masterauth", "");
@@ -245,4 +256,39 @@ fn replica_whose_save_has_failed_is_refused_only_if_it_would_exit() {
     std::fs::remove_dir(&table).unwrap();
     std::fs::rename(&kept, &table).unwrap();
     operator.run(&format!("promote {new} --yes")).expect(0, "Caution: The last save");
+}
+
+#[test]
+fn takeover_works_if_the_replica_shares_the_highest_epoch() {
+    skip_without_server!();
+    for is_half_promoted in [false, true] {
+        let cluster = boot_filled(Cluster::of(3, 1));
+        let old = cluster.primary(0);
+        let new = cluster.replica(0);
+
+        // Both take the same new epoch, unless gossip comes in between.
+        await_that("both nodes have the highest epoch", || {
+            cluster.cli(cluster.primary(2), &["CLUSTER", "BUMPEPOCH"]);
+            await_same_current_epoch(&cluster);
+            let mut old_client = Client::new(old);
+            let mut new_client = Client::new(new);
+            old_client.send("CLUSTER BUMPEPOCH") == new_client.send("CLUSTER BUMPEPOCH")
+        });
+        let epoch = field(&cluster.cli(old, &["CLUSTER", "INFO"]), "cluster_my_epoch");
+        let has_epoch = |row: &str| row.contains(old) && row.split(' ').nth(6) == epoch.as_deref();
+        for node in cluster.nodes() {
+            await_that("the epoch is known", || {
+                cluster.cli(node, &["CLUSTER", "NODES"]).lines().any(has_epoch)
+            });
+        }
+
+        cluster.kill(old);
+        if is_half_promoted {
+            assert_eq!(cluster.cli(new, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
+        }
+
+        let call = format!("promote {new} --replaces {old} --without-election --yes");
+        Operator::new().run(&call).expect(0, "is the primary of 5461 slots");
+        await_serving(&cluster, cluster.primary(2));
+    }
 }

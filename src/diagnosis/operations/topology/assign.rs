@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::requirements::{require_agreement, require_connected, require_gone};
 use itertools::Itertools;
 
+use super::absent::describe_absent_nodes;
 use super::meet::Server;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying, list_nodes};
 use rce_cluster::model::address::Target;
@@ -46,7 +47,9 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
     let heir = choose_heir(view, request, &slots, census)?;
     let (heir, target) = find_replying(view, heir)?;
     if !heir.is_primary() {
-        return Err(Stop::Refuse(format!("{heir} is a replica, and only a primary can own slots.")));
+        return Err(Stop::Refuse(format!(
+            "{heir} is a replica, and only a primary can own slots. Promote it, or name a primary with --to."
+        )));
     }
     require_connected(view, heir)?;
     let missing = slots.difference(&heir.slots);
@@ -79,6 +82,11 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
             ));
         }
     }
+
+    let mut concerned = vec![heir];
+    concerned.extend(request.from.and_then(|id| view.member(id)));
+    cautions.extend(describe_absent_nodes(view, &concerned));
+
     let rows = heir.cluster_nodes().into_iter().flat_map(|reply| &reply.table.rows);
     let listed = SlotSet::union_of(rows.map(|row| &row.slots)).intersection(&missing);
     let (mut commands, has_ranges) = (Vec::new(), heir.has_feature(Feature::SlotRanges) != Some(false));

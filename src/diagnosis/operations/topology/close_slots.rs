@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::absent::describe_absent_nodes;
 use super::assign::Census;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
@@ -36,7 +37,9 @@ fn list_marks(member: &Member) -> impl Iterator<Item = &OpenSlot> {
 fn find_primary(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
     let (node, _) = find_replying(view, id)?;
     if !node.is_primary() {
-        return Err(Stop::Refuse(format!("{node} is a replica, and only a primary can close slots.")));
+        return Err(Stop::Refuse(format!(
+            "{node} is a replica, and only a primary can close slots. Name its primary instead."
+        )));
     }
     Ok(node)
 }
@@ -122,6 +125,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         plan.cautions
             .push(format!("If {target} has loaded an old file, keys that clients have deleted come back."));
     }
+    plan.cautions.extend(describe_absent_nodes(view, &[owner, target]));
     Ok(plan)
 }
 
@@ -198,6 +202,12 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
             )));
         }
     }
+
+    let mut concerned = vec![owner];
+    concerned.extend(list_marks(owner).filter_map(|mark| view.member(mark.peer)));
+    concerned.extend(view.primaries().filter(|node| list_marks(node).any(|mark| open.contains(mark.slot))));
+    cautions.extend(describe_absent_nodes(view, &concerned));
+
     match (&commands[..], &replicas[..]) {
         ([], []) => Err(Stop::Done(format!("No slot of {owner} is open."))),
         // Since Valkey 8, replicas repeat the change of their primary.

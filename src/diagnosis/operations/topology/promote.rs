@@ -1,10 +1,12 @@
 //! Decides whether and how a replica takes over. The method follows from the flags and the state of the primary, and never escalates.
 
+mod epochs;
 mod risks;
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying};
 use super::requirements::{require_agreement, require_connected, require_gone};
 use crate::checks::addresses::find_correcting_meeting;
+use epochs::{find_tied_primary, write_bumps};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -98,7 +100,12 @@ pub struct Promotion {
 pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Promotion> {
     let (node, target) = find_replying(view, id)?;
     if node.is_primary() {
-        return Err(examine_primary(view, node, request));
+        return match find_tied_primary(view, node) {
+            Some(primary) if find_newer_owner(view, node, node).is_none() => {
+                finish_takeover(view, node, primary, request)
+            }
+            _ => Err(examine_primary(view, node, request)),
+        };
     }
     let primary = find_replaced(view, node, request)?;
     let (method, threat) = choose_method(view, node, primary, request)?;
@@ -123,8 +130,12 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
     }
     commands.push(NodeCommand::new(target, line));
     let keys = format_count(node.count_shard_keys().unwrap_or(0), "key");
-    let pause = if method == Method::Handover { " Writes wait for about a second." } else { "" };
-    let summary = format!("{node} ({keys}) replaces {primary} {how}.{pause}");
+    let effect = match method {
+        Method::Handover => " Writes wait for about a second.",
+        Method::Force => "",
+        Method::Takeover => " If both then have the same epoch, up to three nodes get CLUSTER BUMPEPOCH.",
+    };
+    let summary = format!("{node} ({keys}) replaces {primary} {how}.{effect}");
     let mut plan = Plan::new(summary, commands, Promotion { primary: primary.id, method, threat });
     match method {
         Method::Handover => judge_handover(view, node, primary, request, &mut plan)?,
@@ -144,6 +155,32 @@ pub fn require_votes(view: &ClusterView, id: NodeId, method: Method) -> Result<(
     Err(Stop::Refuse(format!(
         "Too few primaries can vote for {node}. Bring them back, or add --without-election if its primary is gone."
     )))
+}
+
+/// Decides how to finish the promotion of a node that has the same epoch as the primary which it replaces.
+fn finish_takeover(
+    view: &ClusterView,
+    node: &Member,
+    primary: &Member,
+    request: &Request,
+) -> Decision<Promotion> {
+    let tie =
+        format!("{node} has the same epoch as {primary}, so other nodes do not accept it as the owner.");
+    if !request.skips_election || request.replaces.is_some_and(|id| id != primary.id) {
+        return Err(Stop::Refuse(format!(
+            "{tie} Run `repair promote {node} --replaces {primary} --without-election`."
+        )));
+    }
+    if !(request.is_blocked && primary.is_busy()) {
+        require_gone(view, primary, request.is_gone, "--primary-is-gone")?;
+    }
+    require_keys(node, Method::Takeover, request)?;
+
+    let terms = Promotion { primary: primary.id, method: Method::Takeover, threat: None };
+    let mut plan = Plan::new(format!("{tie} It gets a higher epoch."), write_bumps(view, node)?, terms);
+    plan.cautions
+        .push(format!("Writes that only {primary} has are lost: it deletes its keys when it rejoins."));
+    Ok(plan)
 }
 
 fn examine_primary(view: &ClusterView, node: &Member, request: &Request) -> Stop {
@@ -183,6 +220,12 @@ fn find_replaced<'a>(view: &'a ClusterView, node: &'a Member, request: &Request)
     if named.owns_slots() || !primary.owns_slots() {
         return Err(Stop::Refuse(format!("{node} is a replica of {primary}, not of {named}.")));
     }
+
+    // For the replica of a replica, a call can name either the owner or the node in between.
+    if node.primary == Some(named.id) && find_liveness(view, primary) != Liveness::Replying {
+        return Ok(primary);
+    }
+
     let is_emptied = find_key_shortage(primary, node) == Some(KeyShortage::Emptied);
     Err(match find_liveness(view, primary) {
         Liveness::Replying if is_emptied => Stop::Refuse(format!(
@@ -191,7 +234,9 @@ fn find_replaced<'a>(view: &'a ClusterView, node: &'a Member, request: &Request)
         Liveness::Replying => {
             Stop::Done(format!("{primary} has taken over from {named}. {node} is its replica."))
         }
-        _ => Stop::Refuse(format!("{primary} has taken over from {named}, and does not work either.")),
+        _ => Stop::Refuse(format!(
+            "{primary} has taken over from {named}, and does not work either. Name it with --replaces."
+        )),
     })
 }
 
@@ -208,9 +253,11 @@ fn choose_method(
     }
     match find_liveness(view, primary) {
         Liveness::Busy if request.is_blocked => Ok((forced, None)),
-        Liveness::Replying if node.primary != Some(primary.id) => {
-            Err(Stop::Refuse(format!("{node} is no direct replica of {primary}, which works.")))
-        }
+        Liveness::Replying if node.primary != Some(primary.id) => Err(Stop::Refuse(format!(
+            "{node} is no direct replica of {primary}, which works. Keep its keys with `repair save {node} FILE`. Then send it \
+                 `CLUSTER REPLICATE {}`, which replaces its keys by those of {primary}.",
+            primary.id
+        ))),
         Liveness::Replying | Liveness::CutOff
             if request.is_emptied && find_key_shortage(primary, node).is_some() =>
         {
@@ -246,7 +293,7 @@ fn require_handover(node: &Member, primary: &Member, request: &Request) -> Resul
     );
     let refusal = if request.is_emptied {
         format!(
-            "The primary is not emptied: {counts}. If a hold is set, `repair rejoin {node}` merges the keys and ends it."
+            "The primary is not emptied: {counts}. If a hold is set, `repair rejoin {node} --no-restore` saves the keys and ends it."
         )
     } else if find_key_shortage(primary, node) == Some(KeyShortage::Emptied) {
         format!(

@@ -39,7 +39,9 @@ pub(super) fn require_connected(view: &ClusterView, member: &Member) -> Result<(
     if view.find_presence(member) == Presence::Connected {
         return Ok(());
     }
-    Err(Stop::Wait(format!("{member} is cut off from the other nodes. Repair its network first.")))
+    Err(Stop::Wait(format!(
+        "{member} is cut off from the other nodes. Repair its network first. If it has a new address, run `repair meet`."
+    )))
 }
 
 /// The nodes that reply and reach their peers. A change is proven when all of them show it.

@@ -1,0 +1,52 @@
+//! Finishes a takeover that has not raised the epoch of the replica.
+//!
+//! `CLUSTER FAILOVER TAKEOVER` and `CLUSTER BUMPEPOCH` keep the epoch of a node that has the highest one. If the old primary has the
+//! same epoch, the other nodes leave the slots with it. A replica does not report its own epoch, so this shows only afterwards.
+
+use crate::operations::topology::plan::{NodeCommand, Stop, find_replying};
+use crate::operations::topology::requirements::list_connected;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::shard::{Liveness, find_liveness, is_claimant};
+
+const BUMP: &str = "CLUSTER BUMPEPOCH";
+
+/// So many replicas raise the current epoch. One alone may have the highest epoch, too.
+const BUMPED_REPLICAS: usize = 2;
+
+/// The failed primary under which other nodes list slots of this primary, with the same epoch.
+pub(super) fn find_tied_primary<'a>(view: &'a ClusterView, node: &Member) -> Option<&'a Member> {
+    let tables = list_connected(view).filter_map(Member::cluster_nodes);
+    let tied = tables.flat_map(|reply| &reply.table.rows).find(|row| {
+        row.id != node.id && row.config_epoch == node.config_epoch && !row.slots.is_disjoint(&node.slots)
+    })?;
+
+    // Two primaries that reach each other resolve the tie themselves.
+    view.member(tied.id).filter(|primary| find_liveness(view, primary) != Liveness::Replying)
+}
+
+/// The commands that give a primary a higher epoch. The last one has its effect when gossip has spread that of the others.
+pub(super) fn write_bumps(view: &ClusterView, node: &Member) -> Result<Vec<NodeCommand>, Stop> {
+    let (_, target) = find_replying(view, node.id)?;
+    let knows_higher_epoch = node.cluster_info().is_some_and(|info| info.current_epoch > node.config_epoch);
+
+    let mut commands = Vec::new();
+    if !knows_higher_epoch {
+        let others = choose_bumped_nodes(view, node).into_iter().filter_map(Member::replies_at);
+        commands.extend(others.map(|other| NodeCommand::new(other, BUMP)));
+    }
+    commands.push(NodeCommand::new(target, BUMP));
+    Ok(commands)
+}
+
+/// The nodes that raise the current epoch of the cluster. Replicas come first, because their epochs decide on no slot.
+fn choose_bumped_nodes<'a>(view: &'a ClusterView, node: &Member) -> Vec<&'a Member> {
+    let replicas = list_connected(view).filter(|other| !other.is_primary() && !other.is_loading());
+    let replicas = Vec::from_iter(replicas.take(BUMPED_REPLICAS));
+    if !replicas.is_empty() {
+        return replicas;
+    }
+
+    let primary = list_connected(view)
+        .find(|other| other.config_epoch < node.config_epoch && !is_claimant(view, other));
+    Vec::from_iter(primary)
+}
