@@ -22,8 +22,9 @@ pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<
     session.check_risks(risk.as_slice())?;
     if now != wanted {
         let way_back = format!("`repair release {}`", quote_for_shell(&target.to_string()));
-        let announcement = Announcement::new(format!("Hold back the full syncs of {target}."))
-            .note(format!("No replica gets a full sync until `repair rejoin` or {way_back}."));
+        let announcement = Announcement::new(format!("Hold back the full syncs of {target}.")).note(format!(
+            "No replica gets a full sync until `repair rejoin NODE --no-restore` or {way_back}."
+        ));
         session.confirm(&announce_change(announcement.risk(risk), &target, now, wanted)).await?;
         hold(session, &target).await?;
     }

@@ -37,6 +37,8 @@ mod terminal;
 mod topology;
 mod wait;
 
+use std::sync::Arc;
+
 use futures_util::future::{LocalBoxFuture, join_all};
 use itertools::Itertools;
 use secrecy::SecretString;
@@ -48,6 +50,7 @@ use rce_daemon::run::exit_code::FAILED;
 use rce_diagnosis::operations::arguments::{Operation, Repair, Save};
 use rce_diagnosis::operations::managed::check_command;
 use rce_polling::config::Sources;
+use rejoin::arrival;
 use session::{Session, SharedRun};
 use terminal::Terminal;
 
@@ -79,15 +82,41 @@ async fn run_command(command: &Repair, sources: &Sources, password: Option<Secre
     let nodes = Vec::from_iter(calls.iter().flat_map(|call| call.operation.list_nodes()));
     match (Access::new(command, &nodes, sources, password), &calls[..]) {
         (Err(error), _) => terminal.report(&error),
+        (Ok(access), _) if command.each && matches!(command.operation, Operation::Rejoin(_)) => {
+            rejoin_each(command, &calls, sources, access).await
+        }
         (Ok(access), [call]) => run_call(Session::new(call, sources, access), call).await,
-        (Ok(access), _) => report_each(terminal, &calls, &run_each(&calls, sources, access).await),
+        (Ok(access), _) => {
+            let shared = SharedRun::new(access.clone());
+            let start = |call: &Repair| Session::new(call, sources, access.clone()).in_shared_run(&shared);
+            report_each(terminal, &calls, &run_each(&calls, &shared, &start).await)
+        }
     }
 }
 
+/// Runs `rejoin --each`, whose calls begin when all nodes have returned. Returns the exit code.
+async fn rejoin_each(command: &Repair, calls: &[Repair], sources: &Sources, access: Access) -> u8 {
+    let mut waiting = Session::new(command, sources, access);
+    let group = match run_until_signal(arrival::wait_for_all(&mut waiting, command, calls)).await {
+        Ok(group) => Arc::new(group),
+        Err(error) => {
+            report_error(&waiting, &error);
+            return waiting.finish(Err(error)).await;
+        }
+    };
+
+    let calls = arrival::correct_pairs(&waiting.view, calls);
+    let shared = SharedRun::new(waiting.access.clone());
+    let start = |call: &Repair| {
+        let mut session = Session::new(call, sources, waiting.access.clone()).in_shared_run(&shared);
+        session.rejoin_group = Some(Arc::clone(&group));
+        session
+    };
+    report_each(waiting.terminal, &calls, &run_each(&calls, &shared, &start).await)
+}
+
 /// Runs the calls of `--each`, and returns their exit codes.
-async fn run_each(calls: &[Repair], sources: &Sources, access: Access) -> Vec<u8> {
-    let shared = SharedRun::new(access.clone());
-    let start = |call| Session::new(call, sources, access.clone()).in_shared_run(&shared);
+async fn run_each(calls: &[Repair], shared: &SharedRun, start: &dyn Fn(&Repair) -> Session) -> Vec<u8> {
     if Repair::can_run_together(calls) {
         return join_all(calls.iter().map(|call| run_call(start(call), call))).await;
     }
@@ -118,10 +147,7 @@ fn report_each(terminal: Terminal, calls: &[Repair], codes: &[u8]) -> u8 {
 async fn run_call(mut session: Session, command: &Repair) -> u8 {
     let result = run_until_signal(run_with_logins(&mut session, command)).await;
     if let Err(error) = &result {
-        session.terminal.report(error);
-        if error.needs_other_login() {
-            session.terminal.print_error(session.access.advise_login());
-        }
+        report_error(&session, error);
     }
     let left = session.undo_at_the_end().await;
     if result
@@ -139,8 +165,15 @@ async fn run_call(mut session: Session, command: &Repair) -> u8 {
     session.finish(result.and(left)).await
 }
 
+fn report_error(session: &Session, error: &RepairError) {
+    session.terminal.report(error);
+    if error.needs_other_login() {
+        session.terminal.print_error(session.access.advise_login());
+    }
+}
+
 /// Runs the operation until it ends or a signal arrives. Later signals are ignored, so that they cannot end the undoing.
-async fn run_until_signal(operation: impl Future<Output = Result<()>>) -> Result<()> {
+async fn run_until_signal<T>(operation: impl Future<Output = Result<T>>) -> Result<T> {
     let listen =
         |kind| signal(kind).map_err(|error| RepairError::Failed(format!("cannot handle signals: {error}")));
     let mut interrupt = listen(SignalKind::interrupt())?;

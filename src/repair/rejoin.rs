@@ -1,5 +1,6 @@
 //! The operation `rejoin`: saves the nodes that wait for a full sync, restores the newest copy, and ends the holds of their shard.
 
+pub(super) mod arrival;
 mod decision;
 mod files;
 
@@ -10,16 +11,18 @@ use std::time::Duration;
 use super::error::{RepairError, Result};
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
-use files::Files;
+use files::{Files, is_saved_by_group};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::{format_keys, join_first};
 use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::arguments::{Operation, Rejoin};
 use rce_diagnosis::operations::decision::{Announcement, Refusal};
 use rce_diagnosis::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
 use rce_diagnosis::operations::nodes::find_target;
+use rce_diagnosis::operations::rejoin::absent::has_returned;
 use rce_diagnosis::operations::rejoin::{
     describe_membership, describe_missed_hold, have_requested_full_syncs, is_outdated_primary,
     list_endangered_nodes, list_possible_holders, needs_replicas_to_write,
@@ -32,8 +35,13 @@ const REQUEST_WAIT: Duration = Duration::from_secs(3);
 pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()> {
     // Before the wait, so that a signal finds the holds to name.
     find_holders(session, arguments).await?;
+    if session.rejoin_group.is_some() {
+        require_return(session, &arguments.node).await?;
+    }
+
     let node = match session.wait_for_node(&arguments.node).await {
         Ok(id) => Some(id),
+        Err(error) if session.rejoin_group.is_some() => return Err(error),
         Err(RepairError::NoReply { .. }) => None,
         Err(RepairError::Refused(Refusal::UnknownNode(_))) if arguments.primary.is_some() => None,
         Err(error) => return Err(error),
@@ -45,7 +53,9 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     let held = find_holders(session, arguments).await?;
     let mut nodes = BTreeSet::from_iter(node);
     let unprotected = node.and_then(|id| describe_missed_hold(&session.view, id, &held));
-    if held.is_empty() {
+    if held.is_empty() && node.is_some_and(|id| is_saved_by_group(session, id)) {
+        session.print("Its keys are saved, and the hold has ended.");
+    } else if held.is_empty() {
         session.print("No server of the shard holds back a full sync, so no key is saved or restored.");
     } else {
         nodes.extend(rescue(session, arguments, &held, node).await?);
@@ -68,6 +78,33 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
         prove_membership(session, id).await?;
     }
     Ok(())
+}
+
+/// Fails if a node of `--each` has stayed away. The run has waited for it already.
+async fn require_return(session: &Session, name: &str) -> Result<()> {
+    let node = session.find(name).await.ok().and_then(|id| session.view.member(id));
+    if node.is_some_and(|node| node.is_loading() || has_returned(&session.view, node)) {
+        return Ok(());
+    }
+
+    Err(RepairError::Failed(format!(
+        "{name} has not come back, so each hold that it may need stays. Run the same command again when it is back. If it is gone \
+         permanently, end these holds with `repair release`."
+    )))
+}
+
+/// Why a call of `--each` keeps the hold of a server; `None` if the hold may end.
+fn describe_kept_hold(session: &Session, holder: &Target) -> Option<String> {
+    let awaited = session.rejoin_group.as_ref()?.list_awaited(&session.view, holder);
+    if awaited.is_empty() {
+        return None;
+    }
+
+    Some(format!(
+        "The hold of {holder} stays, because these absent nodes may need it: {}. If they are gone permanently, run `repair release {}`.",
+        join_first(&awaited, 5),
+        quote(holder)
+    ))
 }
 
 /// The servers that hold back a sync for the shard, with their settings.
@@ -166,7 +203,7 @@ async fn rescue(
             prove_membership(session, *id).await?;
         }
     }
-    let restored = match restore::restore_file(session, &path, keys).await {
+    let restored = match restore::restore_file(session, &path, keys, &SlotSet::all()).await {
         Ok(tally) => session.conclude(tally.to_string()).await,
         Err(error) => Err(error),
     };
@@ -216,6 +253,11 @@ async fn announce(
         );
     }
     for (holder, now) in held {
+        if let Some(text) = describe_kept_hold(session, holder) {
+            announcement = announcement.caution(text);
+            continue;
+        }
+
         let wanted = now.to_released(&session.view);
         session.connect(holder).await?.check_permission(&now.to_commands(wanted)[0]).await?;
         announcement = announce_change(announcement, holder, *now, wanted);
@@ -227,22 +269,30 @@ async fn announce(
     Ok(announcement)
 }
 
-/// Releases the holds, unless a node that is not saved has begun to wait meanwhile.
+/// Releases the holds, unless a node that is not saved has begun to wait meanwhile. Fails if a hold stays for an absent node.
 async fn release_all(session: &mut Session, holders: &[Target], saved: &[NodeId]) -> Result<()> {
+    let mut kept = Vec::new();
     for holder in holders {
         let (info, view) =
             (session.connect(holder).await?.read_info().await?, session.reach_cluster().await?);
-        if let Some(node) =
-            list_endangered_nodes(&view, holders).iter().find(|node| !saved.contains(&node.id))
+        if let Some(node) = list_endangered_nodes(&view, holders)
+            .iter()
+            .find(|node| !saved.contains(&node.id) && !is_saved_by_group(session, node.id))
         {
             return Err(RepairError::Failed(format!(
                 "{node} has returned with keys meanwhile. Run the command again."
             )));
         }
+        if let Some(text) = describe_kept_hold(session, holder) {
+            kept.push(text);
+            continue;
+        }
+
         check_unseen_replicas(&view, holder, &info)?;
         hold::release(session, holder).await?;
     }
-    Ok(())
+
+    if kept.is_empty() { Ok(()) } else { Err(RepairError::Failed(kept.join(" "))) }
 }
 
 /// Waits until a node is a linked replica or serves its slots; longer while a full sync advances.

@@ -12,15 +12,15 @@ use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
 use super::key_file::file_reader::{Contents, KeyReader};
+use super::keys::missing::{count_missing_in_file, count_missing_on_server, describe_missing};
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
-use if_lost::find_reason_to_skip;
+use if_lost::{NO_PROOF, UNKNOWN_AGE, find_lost_slots};
 use merge::{describe_merge, find_foreign_origin};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_keys, format_seconds};
-use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::arguments::Restore;
 use rce_diagnosis::operations::decision::Announcement;
@@ -91,12 +91,17 @@ pub(super) fn announce(mut announcement: Announcement, view: &ClusterView, keys:
         .caution(format!("Keys that clients have deleted since come back, out of {keys}."))
 }
 
-/// Restores a file that is known to be complete, and to have so many keys. It does not ask.
-pub(super) async fn restore_file(session: &mut Session, path: &Path, keys: u64) -> Result<Tally> {
+/// Restores the keys in `slots` from a file that is known to be complete, and to have so many keys. It does not ask.
+pub(super) async fn restore_file(
+    session: &mut Session,
+    path: &Path,
+    keys: u64,
+    slots: &SlotSet,
+) -> Result<Tally> {
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
     let source = Source::File(Box::new(KeyReader::open(path).await?));
-    let tally = transfer(session, restorer, Batch::default(), source).await?;
+    let tally = transfer(session, restorer, Batch::default(), source, slots).await?;
     if tally.count() != keys {
         return Err(RepairError::Failed(format!(
             "{} had {}, and has changed meanwhile. So far: {tally}",
@@ -114,13 +119,27 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         reader.verify(session.terminal).await?;
         reader.contents
     };
-    if arguments.if_lost
-        && let Some(result) = find_reason_to_skip(session, &contents).await?
-    {
-        return Ok(result);
+
+    let slots = choose_slots(session, &contents, arguments).await?;
+    if slots.is_empty() {
+        return Ok(NO_PROOF.to_owned());
     }
+
+    let missing = count_missing_in_file(session, path, &slots).await;
+    let scope = if contents.slots.is_subset(&slots) {
+        ""
+    } else {
+        " Only the owners with a proven loss are counted."
+    };
+    session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
+
     confirm_file(session, &arguments.source, &contents).await?;
-    Ok(restore_file(session, path, contents.keys).await?.to_string())
+    Ok(restore_file(session, path, contents.keys, &slots).await?.to_string())
+}
+
+/// The slots whose keys the call restores.
+async fn choose_slots(session: &mut Session, contents: &Contents, arguments: &Restore) -> Result<SlotSet> {
+    if arguments.if_lost { find_lost_slots(session, contents).await } else { Ok(SlotSet::all()) }
 }
 
 /// Shows where the keys of a file are from, and asks.
@@ -176,22 +195,23 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     let mut first = Batch::default();
     if session.terminal.is_dry_run {
         reader.verify(session.terminal).await?;
-    } else if arguments.if_lost || may_merge {
+    } else if may_merge {
         first = reader.read_batch().await?.unwrap_or_default();
     }
-    if arguments.if_lost && find_reason_to_skip(session, &reader.contents).await?.is_some() {
-        // Its later keys can still show a loss.
+
+    let slots = choose_slots(session, &reader.contents, arguments).await?;
+    if slots.is_empty() {
+        // The writer of a pipe fails unless all its output is read.
         reader.verify(session.terminal).await?;
-        let text = "The input can be read only once, so no key is restored. Run the command again without --if-lost.";
-        let result = find_reason_to_skip(session, &reader.contents).await?;
-        return result.ok_or_else(|| RepairError::Failed(text.to_owned()));
+        return Ok(NO_PROOF.to_owned());
     }
+
     confirm_file(session, "The input", &reader.contents).await?;
     let (checked, reader) = (reader.contents.list_own_slots(), Box::new(reader));
     let source = if may_merge { Source::ForeignStream(reader, checked) } else { Source::File(reader) };
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
-    Ok(transfer(session, restorer, first, source).await?.to_string())
+    Ok(transfer(session, restorer, first, source, &slots).await?.to_string())
 }
 
 async fn restore_server(session: &mut Session, target: &Target, arguments: &Restore) -> Result<String> {
@@ -213,24 +233,24 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
         )));
     }
     if arguments.if_lost {
-        // Any key shows the shard of the copy.
-        server.select(list_databases(info)[0]).await?;
-        let mut contents = Contents::default();
-        if let Reply::Bulk(key) = server.call(&["RANDOMKEY"]).await? {
-            contents.slots.insert(compute_slot(&key));
-        }
-        if let Some(result) = find_reason_to_skip(session, &contents).await? {
-            return Ok(result);
-        }
+        return Ok(format!("{UNKNOWN_AGE} {NO_PROOF}"));
     }
+
     let keys = count_keys(info);
+    // A count that fails can leave replies unread, so it has a connection of its own.
+    let missing = match connect(session).await {
+        Ok(source) => count_missing_on_server(session, source, info).await,
+        Err(_) => None,
+    };
+    session.print(format!("{}.", describe_missing(missing, keys)));
+
     let summary = format!("Restore the keys of {target} that the cluster lacks.");
     confirm(session, Announcement::new(summary), &format!("the {} of {target}", format_keys(keys))).await?;
     let mut scanner = KeyScanner::new(server, info, session.terminal);
     let libraries = scanner.read_libraries(info).await?;
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
-    let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner)).await?;
+    let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner), &SlotSet::all()).await?;
     if let Some(change) =
         read_state(&mut scanner.server).await?.find_change_since(&before, Reliance::RoleAndKeys)
     {
@@ -259,16 +279,22 @@ async fn connect_to_source(session: &Session, target: &Target, is_plain: bool) -
     }
 }
 
-/// Restores `first` and all batches of the source. It reads the next batch while the cluster takes the previous one.
+/// Restores the keys in `slots` of `first` and of the source. It reads the next batch while the cluster takes the previous one.
 async fn transfer(
     session: &mut Session,
     mut restorer: Restorer,
     first: Batch,
     mut source: Source<'_>,
+    slots: &SlotSet,
 ) -> Result<Tally> {
     let mut next = Some(first);
-    while let Some(batch) = next.take() {
+    while let Some(mut batch) = next.take() {
         source.check_new_slots(session).await?;
+
+        let read_keys = batch.keys.len();
+        batch.keys.retain(|key| slots.contains(compute_slot(&key.name)));
+        restorer.tally.skipped += (read_keys - batch.keys.len()) as u64;
+
         if batch.count_bytes() > 4 * BATCH_BYTES {
             // Two huge keys are never in memory together.
             restorer.restore(session, &batch).await?;

@@ -2,6 +2,7 @@
 
 mod place;
 mod proof;
+mod rejoin_group;
 mod shared_run;
 mod side_files;
 mod streams;
@@ -24,6 +25,7 @@ use rce_diagnosis::operations::arguments::{Operation, Repair};
 use rce_diagnosis::operations::decision::{Announcement, Refusal};
 use rce_diagnosis::operations::nodes::{find_node, parse_target, require_target};
 use rce_polling::config::Sources;
+pub(super) use rejoin_group::{NamedNode, RejoinGroup};
 use shared_run::Share;
 pub(super) use shared_run::SharedRun;
 use side_files::SideFiles;
@@ -59,6 +61,8 @@ pub(super) struct Session {
     access_flags: Vec<String>,
     /// Its part in a run with `--each`.
     share: Option<Share>,
+    /// The nodes of all calls, if it is a part of `rejoin --each`.
+    pub(super) rejoin_group: Option<Arc<RejoinGroup>>,
 }
 
 impl Session {
@@ -80,6 +84,7 @@ impl Session {
             way_forward: vec![command.operation.clone()],
             access_flags: write_access_flags(command, sources),
             share: None,
+            rejoin_group: None,
         }
     }
 

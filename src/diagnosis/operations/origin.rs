@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::key_access::find_readable_slots;
 use counters::Counters;
+pub use losses::Loss;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::join_first;

@@ -1,5 +1,7 @@
 //! The decisions of `rejoin`: which servers may hold back a sync for a shard, which nodes must be saved, and when it has ended.
 
+pub mod absent;
+
 use std::collections::BTreeSet;
 
 use itertools::Itertools;

@@ -33,21 +33,34 @@ pub(super) struct Files<'a> {
 impl Files<'_> {
     fn find_next(&self, session: &Session) -> Option<NodeId> {
         let nodes = list_newest_first(&session.view, self.holders, self.named);
-        nodes.into_iter().find(|id| !self.saved.contains(id))
+        nodes.into_iter().find(|id| !self.saved.contains(id) && !is_saved_by_group(session, *id))
+    }
+
+    /// The value of `--file` that is meant for the keys of a node.
+    fn find_given_path(&self, session: &Session, node: NodeId) -> Option<PathBuf> {
+        let group = session.rejoin_group.as_ref();
+        if let Some(named) = group.and_then(|group| group.find_node(node)) {
+            return named.file.clone();
+        }
+
+        // A person restores `--file` as the keys of the named node. If the call names the primary, it is for the newest copy.
+        let names_primary = session.view.primaries().any(|it| Some(it.id) == self.named);
+        let is_for_named = (self.arguments.no_restore || group.is_some()) && !names_primary;
+        let is_meant = if is_for_named { self.named == Some(node) } else { self.saved.is_empty() };
+        if is_meant { self.arguments.file.clone() } else { None }
     }
 
     /// Creates the file for the newest copy that is not saved yet.
     pub(super) async fn create_next(&self, session: &Session) -> Result<Option<NodeFile>> {
         let Some(node) = self.find_next(session) else { return Ok(None) };
-        // A later step restores `--file` as the keys of the named node. If the call names the primary, it is for the newest copy.
-        let names_primary = session.view.primaries().any(|it| Some(it.id) == self.named);
-        let is_for_named = self.arguments.no_restore && !names_primary;
         let mut server = session.connect_to(node).await?;
         let info = server.read_info().await?;
         let origin = session.read_origin(&mut server, &info).await?;
-        let is_meant = if is_for_named { self.named == Some(node) } else { self.saved.is_empty() };
+
+        let given = self.find_given_path(session, node);
+        let is_meant = given.is_some();
         let own_name = KeyWriter::choose_path(&node.to_string(), "");
-        let (path, wanted) = match &self.arguments.file {
+        let (path, wanted) = match given.as_ref().or(self.arguments.file.as_ref()) {
             Some(path) if is_meant && !(self.arguments.no_restore && is_file_of_save(path)) => {
                 (path.clone(), None)
             }
@@ -79,19 +92,27 @@ impl Files<'_> {
         {
             write_file(session, &mut file).await?;
             self.saved.push(file.node);
+            if let Some(group) = &session.rejoin_group {
+                group.record_save(file.node);
+            }
+
             let view = session.reach_cluster().await?;
             let seed = view.any_replying_member().and_then(|node| session.write_address(node));
             let restore =
                 Restore { source: file.writer.name.clone(), seed: seed.unwrap_or_default(), if_lost: false };
             if self.arguments.no_restore || newest.is_some() {
-                let node = view.member(file.node).filter(|_| newest.is_none());
-                offer_restore(session, restore, file.writer.keys, node).await;
+                offer_restore(session, restore, file.writer.keys).await;
             } else {
                 newest = Some((restore, file.writer.keys));
             }
         }
         Ok(newest)
     }
+}
+
+/// Whether any call of the same `rejoin --each` has saved a node.
+pub(super) fn is_saved_by_group(session: &Session, node: NodeId) -> bool {
+    session.rejoin_group.as_ref().is_some_and(|group| group.is_saved(node))
 }
 
 async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &mut NodeFile) -> Result<()> {

@@ -169,6 +169,8 @@ impl Session {
         }
         if self.leaves_work(&error) {
             self.print_way_forward();
+        } else {
+            self.print_next_step(&error);
         }
         error.exit_code()
     }

@@ -12,6 +12,7 @@ use rce_cluster::shard::{Promotion, check_promotion, failover_candidates};
 use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::arguments::{Assign, Operation, Repair};
 use rce_diagnosis::operations::nodes::find_node;
+use rce_diagnosis::operations::topology::absent::advise_after_refusal;
 use rce_polling::config::Sources;
 
 /// The only general flag without a value.
@@ -61,12 +62,34 @@ impl Session {
         }
     }
 
+    /// Prints what to do after a change of the topology was refused, whatever the reason is.
+    pub(super) fn print_next_step(&self, error: &RepairError) {
+        let is_refused = matches!(error, RepairError::Refused(_) | RepairError::NoReply { .. });
+        let changes_topology = matches!(
+            self.command.operation,
+            Operation::Promote(_)
+                | Operation::Assign(_)
+                | Operation::CloseSlots(_)
+                | Operation::Set(_)
+                | Operation::Forget(_)
+                | Operation::Meet(_)
+                | Operation::Resync(_)
+                | Operation::CopyFunctions(_)
+        );
+        if is_refused && changes_topology {
+            self.terminal.print_error(&advise_after_refusal(&self.view));
+        }
+    }
+
     /// The command line of another operation, with the flags of this call and for the cluster as it is now.
     pub(crate) fn write_call(&self, operation: &Operation) -> String {
         let operator = &self.access.cluster().service.operator;
         let is_pasted = operator.uses_exec() && self.terminal.is_interactive();
         let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
-        let mut call = Repair { operation: operation.clone(), ..self.command.clone() };
+        let mut call = match (operation, &self.rejoin_group) {
+            (Operation::Rejoin(_), Some(group)) => group.to_repeated_call(),
+            _ => Repair { operation: operation.clone(), ..self.command.clone() },
+        };
         call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
         if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
             assign.to.take_if(|name| self.has_left_with_unowned_keys(name));

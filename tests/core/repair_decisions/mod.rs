@@ -1,6 +1,8 @@
 //! The decisions of the operations of `repair`, on simulated clusters.
 
+mod absent;
 mod keys;
+mod losses;
 mod membership;
 mod promote;
 mod risks;

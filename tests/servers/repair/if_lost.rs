@@ -37,7 +37,7 @@ fn deletes_of_clients_are_no_loss() {
 }
 
 #[test]
-fn each_loss_is_named_and_restored() {
+fn flush_since_the_save_is_named_and_restored() {
     skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
     let node = cluster.primary(0);
@@ -45,28 +45,18 @@ fn each_loss_is_named_and_restored() {
     write_keys(&cluster, node, "b", "", 1);
     write_keys(&cluster, node, "f", "", 100);
     for source in ["keys", "-"] {
-        for (commands, reason) in [
-            (&["FLUSHALL"][..], "was flushed"),
-            (
-                &[
-                    "CONFIG SET maxmemory-eviction-tenacity 100 maxmemory-policy allkeys-lru maxmemory 1",
-                    "CONFIG SET maxmemory 0",
-                ],
-                "has evicted most",
-            ),
-        ] {
-            let call = format!("restore {source} {node} --if-lost --yes");
-            operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 101 keys");
-            operator.run_with_input(&call, "keys").expect(0, "No key is restored");
-            commands.iter().for_each(|command| drop(client.send(command)));
-            operator.run_with_input(&call, "keys").expect(0, reason);
-            assert_eq!(count_keys(&cluster, node), 101);
-        }
+        let call = format!("restore {source} {node} --if-lost --yes");
+        operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 101 keys");
+        operator.run_with_input(&call, "keys").expect(0, "No key is restored");
+
+        client.send("FLUSHALL");
+        operator.run_with_input(&call, "keys").expect(0, "was flushed");
+        assert_eq!(count_keys(&cluster, node), 101);
     }
 }
 
 #[test]
-fn flush_that_the_saved_replica_has_missed_is_a_loss() {
+fn flush_of_unknown_age_is_no_loss() {
     skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
     let (node, replica) = (cluster.primary(0), cluster.replica(0));
@@ -76,7 +66,7 @@ fn flush_that_the_saved_replica_has_missed_is_a_loss() {
     Client::new(node).send("FLUSHALL");
     write_keys(&cluster, node, "b", "new", 100);
     operator.run(&format!("save {replica} keys --yes")).expect(0, "Saved 100 keys");
-    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "100 keys restored");
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
 }
 
 #[test]
@@ -103,39 +93,69 @@ fn restart_is_a_loss_only_without_the_files() {
 }
 
 #[test]
-fn slots_that_another_shard_has_taken_are_a_loss() {
+fn only_the_owner_with_a_proof_gets_keys() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
-    let (node, other) = (cluster.primary(0), cluster.primary(1));
+    let cluster = boot(Cluster::of(3, 0));
+    let operator = Operator::new();
+    let node = cluster.primary(0);
+    let other = cluster.primary(1);
     write_keys(&cluster, node, "b", "", 100);
+    write_keys(&cluster, node, "f", "", 10);
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+
     let mut client = Client::new(other);
     for command in ["MULTI", "CLUSTER DELSLOTS 3300", "CLUSTER ADDSLOTS 3300", "CLUSTER BUMPEPOCH", "EXEC"] {
         client.send(command);
     }
-    await_that("the former owner has deleted the keys", || count_keys(&cluster, node) == 0);
-    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "100 keys restored");
+    await_that("the former owner has deleted the keys", || count_keys(&cluster, node) == 10);
+
+    for source in ["keys", "-"] {
+        Client::new(node).send("FLUSHALL");
+        let call = format!("restore {source} {node} --if-lost --yes");
+        operator.run_with_input(&call, "keys").expect(0, "10 keys restored, 100 left out");
+        assert_eq!(count_keys(&cluster, other), 0);
+    }
 }
 
 #[test]
-fn stream_fails_if_only_its_later_keys_show_a_loss() {
+fn queue_that_drained_before_a_restart_is_no_loss() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(3, 1).node_timeout_ms(60_000)), Operator::new());
+    let cluster = boot(Cluster::of(1, 0).conf("save 3600 1"));
+    let operator = Operator::new();
     let node = cluster.primary(0);
-    await_info(&cluster, cluster.replica(0), "master_link_status", "up");
-    write_keys(&cluster, node, "b", "old", 3000);
-    Client::new(node).send("SAVE");
-    write_keys(&cluster, node, "b", "", 7000);
+    write_keys(&cluster, node, "b", "", 900);
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+
+    delete_keys(node, "b", 900);
+    Client::new(node).send("SAVE");
     Fault::Killed.apply(&cluster, node).bring_back();
-    operator
-        .run_with_input(&format!("restore - {node} --if-lost --yes"), "keys")
-        .expect(1, "again without --if-lost");
-    assert_eq!(count_keys(&cluster, node), 3000);
+
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
 }
 
 #[test]
-fn source_without_an_origin_is_restored_only_into_an_emptied_shard() {
+fn dry_run_counts_the_keys_that_the_cluster_lacks() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let operator = Operator::new();
+    let node = cluster.primary(0);
+    write_keys(&cluster, node, "b", "", 100);
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+
+    delete_keys(node, "b", 30);
+    let call = format!("restore keys {node} --dry-run");
+    operator.run(&call).expect(0, "lacks 30 of the 100 keys");
+
+    let server = Standalone::start();
+    Client::new(&server.address).send("MSET a 1 c 2 {b}100 3");
+    operator.run(&format!("restore {} {node} --dry-run", server.address)).expect(0, "lacks 2 of the 3 keys");
+
+    cluster.all(&["ACL", "SETUSER", "default", "-exists"]);
+    operator.run(&call).expect(0, "lacks an unknown number");
+}
+
+#[test]
+fn source_without_an_origin_proves_no_loss() {
     skip_without_server!();
     let (cluster, server, operator) = (boot(Cluster::of(1, 0)), Standalone::start(), Operator::new());
     let node = cluster.primary(0);
@@ -145,7 +165,7 @@ fn source_without_an_origin_is_restored_only_into_an_emptied_shard() {
         let call = format!("restore {source} {node} --if-lost --yes");
         operator.run(&call).expect(0, "No key is restored");
         cluster.all(&["FLUSHALL"]);
-        operator.run(&call).expect(0, "was flushed");
-        assert!(count_keys(&cluster, node) > 0);
+        operator.run(&call).expect(0, "does not state when");
+        assert_eq!(count_keys(&cluster, node), 0);
     }
 }

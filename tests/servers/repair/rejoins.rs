@@ -162,3 +162,38 @@ fn rejoin_restores_only_the_newest_of_two_copies() {
     assert_eq!(count_keys(&cluster, primary), 99);
     assert_eq!(std::fs::read_dir(operator.path("")).unwrap().count(), 2, "each copy has a file");
 }
+
+#[test]
+fn rejoin_each_keeps_the_holds_for_an_absent_node_and_corrects_wrong_pairs() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(5, 1).conf("cluster-replica-no-failover yes"));
+    let operator = Operator::new();
+    let old = [0, 1].map(|shard| cluster.primary(shard));
+    let new = [0, 1].map(|shard| cluster.replica(shard));
+    for (shard, tag) in ["f", "b"].into_iter().enumerate() {
+        cut_link(&cluster, new[shard]);
+        write_keys(&cluster, old[shard], tag, "", 10 + shard);
+        assert_eq!(cluster.cli(old[shard], &["SAVE"]), "OK");
+    }
+    for shard in [0, 1] {
+        cluster.kill(old[shard]);
+        operator.run(&format!("promote {} --without-election --min-keys 0 --yes", new[shard])).expect(0, "");
+        operator.run(&format!("hold {} --yes", new[shard])).expect(0, "holds back");
+    }
+
+    cluster.start(old[0]);
+    let call = format!(
+        "rejoin --each {} --primary {},{} --file a,b --no-restore --yes",
+        old.join(","),
+        new[1],
+        new[0]
+    );
+    let printed = operator.run(&call).expect(1, &format!("repair release {}", new[1]));
+    assert_ne!(setting(&cluster, new[1], DELAY), "0");
+
+    cluster.start(old[1]);
+    operator.follow_way_forward(&printed);
+    assert_eq!(new.map(|node| setting(&cluster, node, DELAY)), ["0", "0"]);
+    operator.run(&format!("restore a {} --dry-run", new[0])).expect(0, "lacks 10 of the 10 keys");
+    operator.run(&format!("restore b {} --dry-run", new[0])).expect(0, "lacks 11 of the 11 keys");
+}

@@ -77,9 +77,19 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         .into_iter()
         .zip(winners)
         .chain(list(&single, role::RESCUED).into_iter().zip(list(&single, role::HOLDING)));
-    // One rejoin saves all nodes that wait at its hold.
-    let mut held = BTreeSet::new();
-    let (rescued, holding): (Vec<_>, Vec<_>) = pairs.filter(|(_, primary)| held.insert(primary.id)).unzip();
+
+    // The command finds the right pairs itself. It needs each node and each primary at least once.
+    let mut named = BTreeSet::new();
+    let mut rescued = Vec::new();
+    let mut holding = Vec::new();
+    for (node, primary) in pairs {
+        if !named.contains(&node.id) || !named.contains(&primary.id) {
+            named.extend([node.id, primary.id]);
+            rescued.push(node);
+            holding.push(primary);
+        }
+    }
+
     let roles = promotions::resume_primary(&Call { arguments: &call.arguments[1..2], ..*call });
     let silent_role = match (&owners[..], roles.nodes_with_role(role::CHOSEN)) {
         ([], _) => role::SILENT,

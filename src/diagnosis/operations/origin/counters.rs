@@ -19,13 +19,16 @@ const ASSIGNMENTS: [&str; 6] = [
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Counters {
+    /// The id of its node. Files up to version 0.9.0 lack it.
+    pub(super) node: String,
     pub(super) run_id: String,
-    /// All its commands. A lower number later shows a `CONFIG RESETSTAT`.
-    pub(super) commands: u64,
+    /// All its commands. Version 0.9.0 reads it.
+    commands: u64,
     pub(super) flushes: u64,
     /// Version 0.8.0 reads it.
     assignments: u64,
-    pub(super) evictions: u64,
+    /// Version 0.9.0 reads it.
+    evictions: u64,
     /// The keys that it has loaded at its start, or in its last full sync.
     pub(super) loaded_keys: u64,
 }
@@ -36,6 +39,7 @@ impl Counters {
         member.snapshot.as_ref()?.command_counts.as_ref()?;
         let info = member.info()?;
         Some(Self {
+            node: member.id.to_string(),
             run_id: info.text("run_id").unwrap_or_default().to_owned(),
             commands: info.unsigned("total_commands_processed").unwrap_or(0),
             flushes: member.count_calls(&FLUSHES),

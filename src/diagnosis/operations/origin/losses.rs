@@ -1,45 +1,85 @@
 //! What has happened to a shard since a save.
 
+use std::fmt;
+
 use super::Origin;
 use super::counters::Counters;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::info::Info;
-use rce_cluster::model::time::WallTime;
-use rce_cluster::shard::{LossProof, SinceCopy, has_imported_keys, has_more_flushes, is_most_lost};
+use rce_cluster::model::persistence::Persistence;
+use rce_cluster::shard::{count_keys_at_start, has_imported_keys};
+
+/// The highest `second_repl_offset` of a server that continues no earlier replication history.
+const EMPTY_HISTORY_END: u64 = 2;
+
+/// An event after a save in which a node of the saved shard has dropped its whole dataset.
+///
+/// Fewer keys are no such event, because keys expire, move to other shards, and are deleted by clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// It has counted a flush that it had not counted at the save.
+    Flush,
+    /// It has restarted, and no file had its dataset.
+    EmptyStart,
+}
+
+/// Writes the words that follow the name of the node.
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Flush => "was flushed",
+            Self::EmptyStart => "has started without keys",
+        })
+    }
+}
 
 impl Origin {
-    /// What the replies show about a primary that owns slots of the saved `keys` now.
-    pub fn observe(&self, view: &ClusterView, owner: &Member, keys: u64, now: WallTime) -> SinceCopy {
-        let read_uptime =
-            |node: &Member| node.info().and_then(|it| it.unsigned("uptime_in_seconds")).unwrap_or(0);
-        let uptime = read_uptime(owner);
-        let is_known = Counters::from_member(owner).is_some_and(|now| self.find_counters(&now).is_some());
-        let has_restarted = !is_known && uptime as f64 <= now.seconds_since(self.saved_at()) + 1.0;
-        let missing_bytes = owner.measure_missing(&self.replid, self.offset);
-        let is_flushed = (is_known || has_restarted).then(|| self.measure_growth(owner, |it| it.flushes) > 0);
-        let mut since =
-            SinceCopy { keys: Some(keys), missing_bytes, is_flushed, has_restarted, watched: None };
-        // The primary can have lost the keys before a replica without a link was saved.
-        for replica in view.followers(owner.id).filter(|_| !is_known) {
-            let Some(before) = Counters::from_member(replica).and_then(|now| self.find_counters(&now)) else {
-                continue;
-            };
-            let has_run_flush = (self.measure_growth(replica, |it| it.flushes) > 0).then_some(true);
-            since.is_flushed =
-                since.is_flushed.or(has_run_flush).or(has_more_flushes(owner, replica, before.flushes));
-            since.has_restarted |= missing_bytes.is_none() && uptime < read_uptime(replica);
+    /// Finds the loss of a primary since the save. Only a node whose counters are in the file can have one.
+    pub fn find_loss(&self, owner: &Member) -> Option<Loss> {
+        let now = Counters::from_member(owner)?;
+
+        // With several databases, FLUSHDB may have emptied one that had none of the saved keys.
+        let has_databases = owner.setting("cluster-databases").is_some_and(|number| number != "1");
+        let flushes = if has_databases { owner.count_calls(&["flushall"]) } else { now.flushes };
+        if let Some(before) = self.find_counters(&now) {
+            return (flushes > before.flushes).then_some(Loss::Flush);
         }
-        let slots = self.list_slots();
-        let is_other_shard = !owner.slots.is_disjoint(&slots) && !owner.slots.is_subset(&slots);
-        let has_migrated = has_imported_keys(owner) || owner.count_calls(&["migrate"]) > 0;
-        if is_other_shard && missing_bytes.is_none() && !since.has_restarted && !has_migrated {
-            since.watched = Some(LossProof::TakenSlots);
+
+        if !self.has_counters_of(owner) || may_have_received_keys(owner) {
+            return None;
         }
-        let left = keys.saturating_sub(self.measure_growth(owner, |it| it.evictions));
-        if is_known && is_most_lost(keys, left.max(owner.keys().unwrap_or(0))) {
-            since.watched = Some(LossProof::Evictions);
+
+        // The node has another process than at the save, so all that it has counted is newer.
+        if flushes > 0 {
+            return Some(Loss::Flush);
         }
-        since
+        self.has_started_without_dataset(owner).then_some(Loss::EmptyStart)
+    }
+
+    /// Whether the file has the counters of any process of this node.
+    fn has_counters_of(&self, node: &Member) -> bool {
+        let id = node.id.to_string();
+        let has_saved_address = node.replies_at().is_some_and(|target| target.to_string() == self.server);
+        let is_saved_node = has_saved_address && self.nodes.contains(&id);
+
+        self.counters.iter().any(|before| before.node == id || (before.node.is_empty() && is_saved_node))
+    }
+
+    /// Whether a restarted node was empty for another reason than a file from after the save, such as that of a drained queue.
+    fn has_started_without_dataset(&self, node: &Member) -> bool {
+        if count_keys_at_start(node) != Some(0) {
+            return false;
+        }
+
+        // A server that has loaded an RDB file continues the history of that file.
+        let history_end = node.replication().and_then(|replication| replication.second_offset);
+        if history_end.is_some_and(|offset| offset > EMPTY_HISTORY_END) {
+            return node.measure_missing(&self.replid, self.offset).is_some_and(|bytes| bytes > 0);
+        }
+
+        // An empty RDB file without a history looks the same as a missing one.
+        let persistence = node.snapshot_with_info().and_then(Persistence::from_snapshot);
+        node.has_aof() || persistence == Some(Persistence::Nothing)
     }
 
     /// Whether a server has replaced the saved keys by those of another history, so that the file may have their only copy.
@@ -60,14 +100,15 @@ impl Origin {
         self.find_counters(&now).is_some_and(|before| before.loaded_keys != now.loaded_keys)
     }
 
-    /// By how much a counter of a node has grown since the save, or since it began.
-    fn measure_growth(&self, node: &Member, read: fn(&Counters) -> u64) -> u64 {
-        let Some(now) = Counters::from_member(node) else { return 0 };
-        let before = self.find_counters(&now).filter(|before| before.commands <= now.commands);
-        before.and_then(|before| read(&now).checked_sub(read(before))).unwrap_or(read(&now))
-    }
-
     fn find_counters(&self, now: &Counters) -> Option<&Counters> {
         self.counters.iter().find(|before| before.run_id == now.run_id)
     }
+}
+
+/// Whether a process may have got its dataset from another node, by replication or by a migration.
+fn may_have_received_keys(node: &Member) -> bool {
+    let replicated_bytes = node.info().and_then(|info| info.unsigned("total_net_repl_input_bytes"));
+    let has_reset_counters = node.count_calls(&["config|resetstat"]) > 0;
+
+    replicated_bytes.is_some_and(|bytes| bytes > 0) || has_imported_keys(node) || has_reset_counters
 }

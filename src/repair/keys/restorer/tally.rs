@@ -14,6 +14,8 @@ use rce_diagnosis::operations::decision::Refusal;
 pub(crate) struct Tally {
     pub(crate) restored: u64,
     pub(crate) existing: u64,
+    /// The keys that `--if-lost` has left out.
+    pub(crate) skipped: u64,
     expired: u64,
     pub(super) libraries: u64,
     rejected: u64,
@@ -72,7 +74,7 @@ impl Tally {
 
     /// The keys with an outcome.
     pub(crate) fn count(&self) -> u64 {
-        self.restored + self.existing + self.expired
+        self.restored + self.existing + self.expired + self.skipped
     }
 
     /// The sentence about those of so many announced keys that a running server no longer had; empty if there are none.
@@ -98,6 +100,9 @@ impl fmt::Display for Tally {
         }
         if self.expired > 0 {
             write!(f, ", {} expired", format_with_commas(self.expired))?;
+        }
+        if self.skipped > 0 {
+            write!(f, ", {} left out by --if-lost", format_with_commas(self.skipped))?;
         }
         if self.libraries > 0 {
             write!(

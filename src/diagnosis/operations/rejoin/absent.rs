@@ -1,0 +1,49 @@
+//! Which holds `rejoin --each` keeps for nodes that have not returned.
+//!
+//! The node tables do not show the shard of a failed primary that was replaced. So the pairs of node and `--primary` in a call can
+//! be wrong, and count for nothing here.
+
+use super::{is_outdated_primary, list_possible_holders};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::shard::{Presence, find_root, find_winner};
+
+/// Whether a node replies and has learned its role, so that it shows which primary it copies.
+pub fn has_returned(view: &ClusterView, node: &Member) -> bool {
+    node.is_up() && view.find_presence(node) == Presence::Connected && !is_outdated_primary(view, node)
+}
+
+/// The absent nodes that may need the hold of a server. `named` are the nodes of the call.
+///
+/// If no named node has returned to this hold, it was set for another node. Each former primary may then be that node.
+pub fn list_awaited_nodes<'a>(view: &'a ClusterView, named: &[NodeId], holder: &Target) -> Vec<&'a Member> {
+    let has_its_node = named.iter().filter_map(|id| view.member(*id)).any(|node| {
+        has_returned(view, node) && !node.is_primary() && list_possible_holders(view, node).contains(holder)
+    });
+
+    let mut awaited = Vec::new();
+    for node in &view.members {
+        let is_expected = named.contains(&node.id) || (!has_its_node && is_former_primary(view, node));
+        if is_expected && !has_returned(view, node) && may_copy(view, node, holder) {
+            awaited.push(node);
+        }
+    }
+    awaited
+}
+
+fn is_former_primary(view: &ClusterView, node: &Member) -> bool {
+    let is_replaced = !node.owns_slots() || find_winner(view, node).is_some();
+    node.is_primary() && node.has_its_address() && is_replaced
+}
+
+/// Whether a node may copy a server when it returns. That is ruled out only if both are known to be in different shards.
+fn may_copy(view: &ClusterView, node: &Member, holder: &Target) -> bool {
+    let Some(holder) = view.members.iter().find(|it| it.is_up() && it.replies_at() == Some(holder)) else {
+        return true;
+    };
+
+    let root = find_root(view, node).unwrap_or(node);
+    let is_shard_known = view.owners().any(|owner| owner.shard == root.shard);
+    !is_shard_known || root.shard == holder.shard || !root.slots.is_disjoint(&holder.slots)
+}

@@ -1,0 +1,74 @@
+//! What the calls of one `rejoin --each` know of each other.
+
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_diagnosis::operations::arguments::{Operation, Repair};
+use rce_diagnosis::operations::rejoin::absent::list_awaited_nodes;
+
+/// The node of one call.
+pub(crate) struct NamedNode {
+    pub(crate) name: String,
+    /// `None` if no member has this name.
+    pub(crate) id: Option<NodeId>,
+    pub(crate) file: Option<PathBuf>,
+    /// Set when any call has saved the node.
+    pub(crate) saved: OnceLock<()>,
+}
+
+/// The nodes of all calls. A call saves each node that waits at its hold, also the node of another call.
+pub(crate) struct RejoinGroup {
+    /// The call with `--each`.
+    pub(crate) command: Repair,
+    pub(crate) nodes: Vec<NamedNode>,
+}
+
+impl RejoinGroup {
+    pub(crate) fn find_node(&self, id: NodeId) -> Option<&NamedNode> {
+        self.nodes.iter().find(|node| node.id == Some(id))
+    }
+
+    pub(crate) fn record_save(&self, id: NodeId) {
+        if let Some(node) = self.find_node(id) {
+            node.saved.get_or_init(|| ());
+        }
+    }
+
+    pub(crate) fn is_saved(&self, id: NodeId) -> bool {
+        self.find_node(id).is_some_and(|node| node.saved.get().is_some())
+    }
+
+    /// The names of the absent nodes that are not saved, and may need the hold of a server.
+    pub(crate) fn list_awaited(&self, view: &ClusterView, holder: &Target) -> Vec<String> {
+        let mut names = Vec::new();
+        let mut ids = Vec::new();
+        for node in &self.nodes {
+            match node.id {
+                Some(id) => ids.push(id),
+                None => names.push(node.name.clone()),
+            }
+        }
+
+        for node in list_awaited_nodes(view, &ids, holder) {
+            if !self.is_saved(node.id) {
+                names.push(node.to_string());
+            }
+        }
+        names
+    }
+
+    /// The call that repeats the whole run. One of its calls alone would end a hold that another node needs.
+    pub(super) fn to_repeated_call(&self) -> Repair {
+        let mut call = self.command.clone();
+        if let Operation::Rejoin(rejoin) = &mut call.operation
+            && !rejoin.no_restore
+        {
+            // A rejoin that restores refuses a file that exists.
+            rejoin.file = None;
+        }
+        call
+    }
+}
