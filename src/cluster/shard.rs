@@ -5,7 +5,6 @@
 //! |---|---|
 //! | `presence.rs`, `liveness.rs` | Who reaches a node, and does it still work? |
 //! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? How many keys must be missing for a loss? |
-//! | `loss_proof.rs` | Is it proven that a primary has lost the keys of a copy? |
 //! | `loaded_keys.rs` | With which keys has a server started? |
 //! | `histories.rs` | Has a history writes that a node lacks? |
 //! | `votes.rs` | Do enough primaries vote? |
@@ -23,7 +22,6 @@ mod handover;
 mod histories;
 mod liveness;
 mod loaded_keys;
-mod loss_proof;
 mod loss_threshold;
 mod presence;
 mod ranking;
@@ -47,7 +45,6 @@ pub use liveness::{Liveness, find_liveness, is_serving};
 pub use loaded_keys::{
     count_keys_at_start, has_imported_keys, has_orphans_from_file, has_started_without_file,
 };
-pub use loss_proof::{LossProof, SinceCopy, find_loss_proof, has_more_flushes, has_no_key_moved};
 pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use presence::Presence;
 pub use ranking::{is_better_copy, rank_for_handover, rank_replicas};
