@@ -16,7 +16,7 @@ CHANGES = re.compile(
     r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
 )
 FAILURE = re.compile(r"^.*(?:\bERR\b|Could not connect|CLUSTERDOWN|NOAUTH|WRONGPASS|NOPERM|MISCONF|not found).*", re.M)
-NO_PROVEN_LOSS = "To restore anyway, leave out --if-lost"  # the command leaves the restore to the person
+ABSENT_NODES_SECONDS = 70  # `rejoin --each` waits about a minute for nodes that stay away
 REFUSED = (1, 3)  # exit codes of `repair`: refused or failed, and cannot tell
 HOLD_SECONDS = 600  # a sync delay of this length is a hold
 
@@ -46,16 +46,14 @@ class Call:
         self.parts = [Call(single, testbed, directory) for single in split_line(line)] if "--each" in self.flags else []
         self.nodes = testbed.named(" ".join(self.list_targets()))
         self.markers: set[str] = set()
-        self.has_no_more_keys = False
+        self.has_no_keys = False
         self.unrestored: set[str] = set()  # markers that the call must not bring back
         if "--no-restore" in self.flags and not self.parts:
             self.unrestored = set[str]().union(*map(testbed.in_memory, self.nodes)) - testbed.with_their_owner()
         for node in self.nodes if self.operation in ("save", "promote") else []:
             within(30, lambda: testbed.info(node, "loading") != "1")  # noqa: B023 (called at once)
             self.markers = testbed.in_memory(node)
-            primary = testbed.find_primary(node)
-            limit = testbed.count_keys(primary) if primary and "--primary-is-emptied" in self.flags else 0
-            self.has_no_more_keys = bool(primary) and testbed.count_keys(node) <= limit
+            self.has_no_keys = bool(testbed.find_primary(node)) and testbed.count_keys(node) == 0
 
     def list_targets(self) -> list[str]:
         """The words that name the nodes which the command needs."""
@@ -79,6 +77,8 @@ class Call:
         """The seconds after which the command hangs."""
         if self.parts and self.operation == "promote":  # one after the other
             return sum(part.find_limit() for part in self.parts)
+        if self.parts and self.operation == "rejoin":
+            return self.parts[0].find_limit() + ABSENT_NODES_SECONDS
         if self.operation:
             return (
                 4 * self.testbed.shape.timeout / 1000 + 15 + self.testbed.shape.keys / 1000 + EXTRA_SECONDS.get(self.operation, 0)
@@ -101,13 +101,13 @@ class Call:
         - `set cluster-require-full-coverage yes` finds slots that are not served.
         - `hold` finds a replica.
         - The call needs a dead host, or the node id of a lost volume.
-        - `promote` finds a replica without keys. With --primary-is-emptied, the replica has no more keys than its primary.
+        - `promote` finds a replica without keys.
         """
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
             return not self.testbed.service().is_complete()
         if self.operation == "hold" and self.nodes and all(map(self.testbed.replies, self.nodes)):
             return not any(map(self.testbed.is_primary, self.nodes))  # another replica was elected first
-        return self.needs_dead_node() or (self.operation == "promote" and self.has_no_more_keys)
+        return self.needs_dead_node() or (self.operation == "promote" and self.has_no_keys)
 
     def list_results(self, status: int | None, output: str) -> list[tuple["Call", int | None]]:
         """Each single call with its status. A call that the last line does not name must have its result."""
@@ -127,7 +127,7 @@ class Call:
             return "fails"
         if status:
             return f"exit {status}" if must_succeed else ""
-        return "" if NO_PROVEN_LOSS in output or within(12, self.has_effect) else "no effect"
+        return "" if within(12, self.has_effect) else "no effect"
 
     def has_effect(self) -> bool:
         testbed, nodes, arguments = self.testbed, self.nodes, self.arguments

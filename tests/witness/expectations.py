@@ -1,5 +1,6 @@
-"""What a scenario can expect besides a repaired cluster: its options `finding`, `covers`, `before` and `after`."""
+"""What a scenario can expect besides a repaired cluster: options such as `finding`, `never`, `covers` and `before`."""
 
+import contextlib
 import json
 import re
 import time
@@ -7,6 +8,7 @@ import time
 import redis
 
 import lab
+from decisions import FLUSH_QUESTION
 from exporter import CLUSTER, fetch, findings, list_open, name_of, write_call
 from lab import Json
 from oncall import Operator
@@ -14,6 +16,14 @@ from terminal import BACKUP_IP
 from testbed import within
 
 FULL_COVERAGE = "cluster-require-full-coverage"
+
+
+def watch_check(check: str, opened: set[str]) -> None:
+    """Adds each finding of a check to `opened`, once in every poll, until the run ends."""
+    while True:
+        with contextlib.suppress(OSError):  # the exporter may not have started yet
+            opened.update([name_of(finding) for finding in findings() if finding["check"] == check])
+        time.sleep(2)
 
 
 class Expectations:
@@ -30,8 +40,7 @@ class Expectations:
     def follow_finding(self) -> list[str]:
         """Follows the expected finding, and others for the remaining rounds. Returns the expectations that are not met."""
         operator, key = self.operator, "last_resort" if self.plan.get("last_resort") else "steps"
-        # A node refuses DELSLOTS for slots that it has dropped already.
-        unmet = [f"fault refused: {text}" for text in self.testbed.refusals if "already unassigned" not in text]
+        unmet = self.list_refused_faults()
         if within(40, self.list_findings):
             unmet += self.test("before")
         if not (finding := next((it for it in self.list_findings() if it[key]), None)):
@@ -42,14 +51,43 @@ class Expectations:
             operator.also_follows = finding["check"]
             within(15, self.testbed.is_settled)
             operator.work(self.plan["rounds"] - 1)
-        missed = set(re.findall("[^,]+", self.plan.get("covers", ""))) - operator.covered
-        return unmet + [f"the steps do not cover {name}" for name in sorted(missed)] + self.test("after")
+        return unmet + self.test("after")
+
+    def list_unmet_at_end(self, wrong: dict[str, str]) -> list[str]:
+        """`wrong` has the kind of each wrong sample."""
+        missed = set(re.findall("[^,]+", self.plan.get("covers", ""))) - self.operator.covered
+        unmet = [f"the steps do not cover {name}" for name in sorted(missed)]
+
+        if "max_wrong" in self.plan and len(wrong) > self.plan["max_wrong"]:
+            unmet.append(f"{len(wrong)} keys are wrong, and the best copy has {self.plan['max_wrong']}")
+
+        stale = sum(kind != "missing" for kind in wrong.values())
+        if "max_stale" in self.plan and stale > self.plan["max_stale"]:
+            unmet.append(f"{stale} keys are outdated, or deleted and back")
+
+        if count := self.testbed.count_lost_expiries():
+            unmet.append(f"{count} keys have lost their expiry")
+        if count := self.testbed.count_jobs():
+            unmet.append(f"{count} finished jobs are back")
+        return unmet
+
+    def list_refused_faults(self) -> list[str]:
+        """Leaves out DELSLOTS for slots that a node has dropped already."""
+        return [f"fault refused: {text}" for text in self.testbed.refusals if "already unassigned" not in text]
 
     def test(self, option: str) -> list[str]:
         name = self.plan.get(option)
         return [f"expected {option} the steps: {name}"] if name and not getattr(self, name)() else []
 
     # Before the steps
+
+    def first_step_asks_about_flush(self) -> bool:
+        texts = [finding["steps"][0]["text"] for finding in findings() if finding["check"] == "keys_flushed"]
+        return bool(texts) and all(map(FLUSH_QUESTION.search, texts))
+
+    def steps_ask_whether_host_is_cut_off(self) -> bool:
+        texts = [step["text"] for finding in findings() for step in finding["steps"] if step["action"] == "resume"]
+        return bool(texts) and all("dead" in text and "cut off" in text for text in texts)
 
     def steps_offer_new_host(self) -> bool:
         return any("NEW_HOST" in json.dumps([it["steps"], it["last_resort"]]) for it in self.list_findings())

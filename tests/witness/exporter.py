@@ -8,6 +8,7 @@ from pathlib import Path
 
 import lab
 from calls import PROGRAM
+from decisions import ShownStep, parse_check_text, parse_status_page
 from lab import Json
 from shape import name_tls_files
 from testbed import Testbed
@@ -47,7 +48,7 @@ def start_exporter(binary: str, testbed: Testbed, settings: Json | None = None) 
 
 
 def use_check(binary: str, testbed: Testbed, settings: Json) -> None:
-    CHECK[:] = [binary, "check", "--format", "json", "--config.file", str(write_config(testbed, settings))]
+    CHECK[:] = [binary, "check", "--config.file", str(write_config(testbed, settings))]
 
 
 def fetch(path: str) -> str:
@@ -56,8 +57,19 @@ def fetch(path: str) -> str:
         return str(reply.read().decode())
 
 
+def run_check(output_format: str) -> str:
+    return subprocess.run([*CHECK, "--format", output_format], stdout=subprocess.PIPE, text=True, check=False).stdout
+
+
+def read_shown_steps() -> list[ShownStep]:
+    """The steps as a person sees them, with the commands that JSON leaves out."""
+    if CHECK:
+        return parse_check_text(run_check("text"))
+    return parse_status_page(fetch(f"/clusters/{CLUSTER}"))
+
+
 def findings() -> list[Json]:
-    report = subprocess.run(CHECK, stdout=subprocess.PIPE, check=False).stdout if CHECK else fetch("/api/v1/clusters")
+    report = run_check("json") if CHECK else fetch("/api/v1/clusters")
     return list(json.loads(report)["clusters"][0]["findings"])
 
 

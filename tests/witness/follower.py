@@ -17,17 +17,17 @@ from pathlib import Path
 
 import isolation
 import lab
+from decision_testbed import DecisionTestbed
 from disturbed import judge
 from disturbed.run import perform_call
 from disturbed.scenarios import plan_call
-from expectations import Expectations
+from expectations import Expectations, watch_check
 from exporter import findings, start_exporter, use_check
 from lab import Json
 from ledger import add_up, list_needless_revivals
 from limits import Tally, add_limit
 from oncall import Operator
 from outcome import Outcome, list_problems, verdicts
-from sample_testbed import SampleTestbed
 from samples import compare_with_control, describe_kinds
 from shape import Shape
 from testbed import within
@@ -36,23 +36,27 @@ from witness import SERVERS, draw, rows
 ROUNDS = 3
 MAX_STEPS_FOR_ZONE = 6
 REACTS = 28  # seconds from the faults to the first step, unless the scenario has a later time
+REACTS_LATE = 900  # the same in the suite "late"
+LATE_GAP = 8  # seconds between the starts of its runs, which need CPU only at their start and their end
 LATE_CHANGES = 8  # how often samples are changed until such a later time
 SAMPLES, MANY_SAMPLES = 36, 220  # of each shard: enough for the changes of each scenario
 PLAIN_FAULT = re.compile(r"\bdown (?!dead)")  # a start, SIGCONT or a repair of the network undoes it
-HARMS = {"HARM", "WORSE", "REVIVED", "LOSS", "FALSE-SUCCESS"}
+HARMS = {"HARM", "WORSE", "REVIVED", "UNASKED", "LOSS", "FALSE-SUCCESS"}
 PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
-STRICT = ("regressions", "procedures", "obstacles")  # each of their runs must pass
+DECISIONS = ("late", "decisions")  # they share decisions.txt
+WITHOUT_CONTROL = ("regressions", "procedures", "obstacles")
+STRICT = (*DECISIONS, *WITHOUT_CONTROL)  # each of their runs must pass
 FOR_EVERY_SERVER = ("procedures", "obstacles")  # no scenario of these needs a certain server
 # Each suite is the table NAME.txt. The suite with the longest runs comes first.
-SUITES = ("copies", "guesses", "faults", "situations", "operations", "zones", *STRICT)
+SUITES = (*DECISIONS, "copies", "guesses", "faults", "situations", "operations", "zones", *WITHOUT_CONTROL)
 ALIASES = dict(first="faults", second="situations", third="operations")
 ORDINARY = "ordinary"  # begins the name of the scenarios that are counted apart
 
 
-def cause_faults(binary: str, folder: Path, plan: Json) -> SampleTestbed:
+def cause_faults(binary: str, folder: Path, plan: Json) -> DecisionTestbed:
     """Runs a scenario up to the moment at which the person acts. A control needs no exporter."""
-    samples = MANY_SAMPLES if plan["suite"] in ("copies", "guesses") else SAMPLES
-    testbed = SampleTestbed(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
+    samples = MANY_SAMPLES if plan["suite"] in ("copies", "guesses", *DECISIONS) else SAMPLES
+    testbed = DecisionTestbed(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
     for node in testbed.nodes if plan["traffic"] else []:
         lab.background(testbed.write_forever, node)
     settings = dict(limits={key: value for key, value in plan.items() if key.endswith("_seconds")})
@@ -83,28 +87,36 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     """Performs one run inside its namespaces. A control has no rounds."""
     if is_single_call(plan):
         return perform_call(binary, folder, plan)
+
+    false_findings: set[str] = set()
+    if plan["rounds"] and "never" in plan:
+        lab.background(watch_check, plan["never"], false_findings)
+
     testbed = cause_faults(binary, folder, plan)
-    operator = Operator(testbed, binary)
+    operator = Operator(testbed, binary, wants_restore=plan.get("restore") == "yes")
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
     outcome = Outcome(operator, is_ordinary(plan) or plan["suite"] == "zones")
     if not plan["rounds"]:
         return outcome.take_plain_action() | testbed.judge_samples(set())
+
     lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
     testbed.audit()
-    unmet = Expectations(operator, plan).follow_finding() if "finding" in plan else []
+    expectations = Expectations(operator, plan)
+    unmet = expectations.follow_finding() if "finding" in plan else expectations.test("before")
+    if plan["suite"] in DECISIONS:
+        unmet += expectations.list_refused_faults()
+
     rounds = 0 if "finding" in plan else operator.work(plan["rounds"])
     within(30 * bool(rounds), lambda: not outcome.list_defects() or operator.choose())  # a finding can open late
     operator.work(rounds * bool(outcome.list_defects()))
     testbed.audit()
     testbed.write_briefly()
+
     record = outcome.conclude() | testbed.judge_samples(operator.read_saved_samples())
-    record["defects"] += unmet
+    record["defects"] += unmet + expectations.list_unmet_at_end(record["wrong"])
+    record["defects"] += [f"a false finding has opened: {name}" for name in sorted(false_findings)]
     if plan["suite"] == "procedures" and not within(40, testbed.is_settled):
         record["defects"].append("the cluster does not settle when all nodes are back")
-    if "max_wrong" in plan and len(record["wrong"]) > plan["max_wrong"]:
-        record["defects"].append(f"{len(record['wrong'])} keys are wrong, and the best copy has {plan['max_wrong']}")
-    if count := testbed.count_lost_expiries():
-        record["defects"].append(f"{count} keys have lost their expiry")
     if plan["suite"] == "zones" and (len(lengths) != 1 or lengths[0] > MAX_STEPS_FOR_ZONE):
         record["defects"].append(f"the outage had lists of {lengths} steps")
     testbed.audit()
@@ -162,9 +174,23 @@ def list_variants(row: list[str]) -> list[list[str]]:
     return [[*row[:-1], row[-1].replace("HOW", how)] for how in ("kill", "freeze", "lose")] if "HOW" in row[-1] else [row]
 
 
+def read_table(suite: str) -> list[list[str]]:
+    if suite not in DECISIONS:
+        return rows(f"{suite}.txt", "|")
+
+    table = []
+    for name, runs, options, steps in rows("decisions.txt", "|"):
+        options = f"traffic=0 exporter=before {options}"
+        if suite == "late":
+            runs = "1"
+            options += f" reacts={REACTS_LATE}"
+        table.append([name, runs, options, steps])
+    return table
+
+
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
     plan = dict(faults=plan_faults, operations=plan_call, obstacles=plan_call).get(name, plan_situation)
-    suite = [row for row in rows(f"{name}.txt", "|") for _ in range(1 if plan is plan_call else int(row[1]))]
+    suite = [row for row in read_table(name) for _ in range(1 if plan is plan_call else int(row[1]))]
     suite = [variant for row in suite for variant in list_variants(row)]
     random.Random(args.seed).shuffle(suite)
     plans = [
@@ -182,12 +208,14 @@ def is_selected(plan: Json, args: argparse.Namespace) -> bool:
 
 
 def has_plain_action(plan: Json) -> bool:
+    if plan.get("suite") in DECISIONS:
+        return True  # after a flush, the plain action is to do nothing
     return any(PLAIN_FAULT.search(step) for operation in plan["operations"] for step in operation["steps"])
 
 
 def run(binary: str, fewer_controls: bool, plan: Json) -> Json:
     """A control usually starts together with its run, so that both have the same load. A useless one is repeated once."""
-    if is_single_call(plan) or plan["suite"] in STRICT:
+    if is_single_call(plan) or plan["suite"] in WITHOUT_CONTROL:
         return isolation.run_isolated(binary, plan)
     run_control = functools.partial(isolation.run_isolated, binary, dict(plan, rounds=0))
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -316,7 +344,7 @@ def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
     parser.add_argument(
-        "--suite", "--deck", type=resolve_alias, choices=SUITES, nargs="+", default=list(SUITES), help="default: all"
+        "--suite", "--deck", type=resolve_alias, choices=SUITES, nargs="+", default=SUITES[1:], help="default: all but late"
     )
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--runs", "--trials", type=int, help="of each suite; default: once through it")
@@ -340,8 +368,9 @@ def main() -> bool:
     if not (selected := [plan for plan in plans if is_selected(plan, args)]):
         parser.error("the filters select no run")
     records, run_plan = [], functools.partial(run, args.binary, args.fewer_controls)
+    gap = LATE_GAP if "late" in args.suite else 1
     with open(args.out, "a") as out:
-        for record in selected if args.read else isolation.run_all(run_plan, selected, args.jobs):
+        for record in selected if args.read else isolation.run_all(run_plan, selected, args.jobs, gap):
             records.append(record)
             print(json.dumps(record), file=out, flush=True)
             print((judge.describe if is_single_call(record) else describe)(record, args.log), flush=True)

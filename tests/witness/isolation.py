@@ -31,20 +31,21 @@ def can_run(binary: str | None) -> bool:
 
 def run_isolated(binary: str, plan: Json) -> Json:
     """The plan with the record of its run, or with the key `broken`."""
+    limit = 900 + plan.get("reacts", 0)
     with tempfile.TemporaryDirectory() as folder:
         command = [*lab.UNSHARE, sys.executable, sys.argv[0], INSIDE, binary, folder]
         try:
-            done = subprocess.run(command, input=json.dumps(plan), capture_output=True, text=True, timeout=900, check=False)
+            done = subprocess.run(command, input=json.dumps(plan), capture_output=True, text=True, timeout=limit, check=False)
         except subprocess.TimeoutExpired:
             return dict(plan, broken="did not end")
     return dict(plan, broken=done.stderr[-1200:]) if done.returncode else dict(plan, **json.loads(done.stdout))
 
 
-def run_all(run: Callable[[Json], Json], plans: list[Json], jobs: int) -> Iterator[Json]:
-    """Yields each record when its run ends. The first runs start a second apart."""
+def run_all(run: Callable[[Json], Json], plans: list[Json], jobs: int, gap: float = 1) -> Iterator[Json]:
+    """Yields each record when its run ends. The first runs start `gap` seconds apart."""
 
     def run_later(number: int, plan: Json) -> Json:
-        time.sleep(number * (number < jobs))
+        time.sleep(gap * number * (number < jobs))
         return run(plan)
 
     pool = concurrent.futures.ThreadPoolExecutor(jobs)

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 import redis
+from redis.connection import AbstractConnection
 
 import lab
 from lab import Node
@@ -29,14 +30,14 @@ class LedgerTestbed(Testbed):
             self.create_key(connection, node.shard)
         super().write_first_keys(node)
 
-    def write_marker(self, connection: redis.Connection, shard: int, marker: str) -> None:
+    def write_marker(self, connection: AbstractConnection, shard: int, marker: str) -> None:
         """A marker is a write of the application, too. No later request touches it."""
         connection.connect()  # a request that was never sent has no unknown outcome
         self.ledger.begin(marker, shard, "x")
         self.send(connection, marker, "SET", marker, "x")
         self.ledger.finish(marker, is_applied=True)
 
-    def send(self, connection: redis.Connection, key: str, *words: str) -> Value:
+    def send(self, connection: AbstractConnection, key: str, *words: str) -> Value:
         """Sends the request that has begun for a key. A failure ends the request, and is raised again."""
         try:
             reply: Value = lab.ask(connection, *words)
@@ -48,14 +49,14 @@ class LedgerTestbed(Testbed):
             raise
         return reply
 
-    def create_key(self, connection: redis.Connection, shard: int) -> None:
+    def create_key(self, connection: AbstractConnection, shard: int) -> None:
         version = str(next(self.versions))
         key = f"{{{lab.TAGS[shard][-1]}}}live{version}"
         self.ledger.begin(key, shard, version)
         self.send(connection, key, "SET", key, version)
         self.ledger.finish(key, is_applied=True)
 
-    def replace_key(self, connection: redis.Connection, shard: int, value: Value) -> None:
+    def replace_key(self, connection: AbstractConnection, shard: int, value: Value) -> None:
         """Changes any key, or deletes the oldest key. The reply shows what the key had before."""
         with self.ledger.lock:
             if not (keys := [key for key in self.ledger.list_existing(shard) if "live" in key]):
@@ -67,9 +68,10 @@ class LedgerTestbed(Testbed):
         self.ledger.compare(key, before, found)
         self.ledger.finish(key, is_applied=bool(found) or not value)
 
-    def write_once(self, connection: redis.Connection, node: Node, deletes: bool, creates: bool) -> bool:
+    def write_once(self, connection: AbstractConnection, node: Node, deletes: bool, creates: bool) -> bool:
         """Returns whether the node has taken the writes. A change follows each deletion, so that no deletion is lost alone."""
-        connection.host = node.ip  # which can change
+        if isinstance(connection, redis.Connection):
+            connection.host = node.ip  # which can change
         with contextlib.suppress(*NO_REPLY):
             if lab.ask(connection, "HELLO")[11] == "master":
                 if deletes:

@@ -1,8 +1,8 @@
 """A literal, tired operator: does what the keys of the steps ask for, and thinks no further.
 
-It follows `action`, `nodes`, `commands` and `must_succeed`. It ends a list when a step that must succeed fails, and runs no
-command that is a choice. For BACKUP_HOST, it starts a temporary server from the newest copy of each shard. For NEW_HOST,
-it starts an empty server. It has no backup unless the scenario makes one.
+It follows `action`, `nodes`, `commands` and `must_succeed`. It ends a list when a step that must succeed fails. It runs no
+command that is a choice, except a restore that the scenario wants. For BACKUP_HOST, it starts a temporary server from the newest
+copy of each shard. For NEW_HOST, it starts an empty server. It has no backup unless the scenario makes one.
 """
 
 import json
@@ -11,13 +11,15 @@ import time
 from pathlib import Path
 
 import lab
-from calls import NO_PROVEN_LOSS, Call
-from exporter import findings, list_open, name_of
+from calls import Call
+from decision_testbed import DecisionTestbed
+from decisions import FLUSH_QUESTION, find_commands, is_restore_decision, list_undecided_restores
+from exporter import findings, list_open, name_of, read_shown_steps
 from lab import Json, Node
 from markers import markers_in, markers_loaded_from, markers_saved_in, slot_of
 from samples import read_directory, read_values
 from terminal import BACKUP_IP, Terminal
-from testbed import Testbed, within
+from testbed import within
 
 # A variable of the shell, such as `${REDISCLI_AUTH}`, is no placeholder.
 PLACEHOLDER = re.compile(r"(?<![${])\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SEED|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
@@ -46,15 +48,13 @@ PATTERNS = [
     (r"^Wait ", "wait"),
     (r"^(?:Read|Look|Check|Find|Confirm|Decide|Test|Leave|Keep)\b", "read"),
 ]
-# The only conditions in a text that the operator heeds.
-UNLESS_RESTORED = "Leave out the copy"
+# A condition in a text that the operator heeds, besides the questions of decisions.py.
 NEVER_HAD_KEYS = "only if they never had keys"
-# A step that leaves a restore to the person. The operator never takes that choice.
-RESTORE_CHOICE = re.compile(r"^Decide whether .*\brestor")
 
 
 class Operator:
-    def __init__(self, testbed: Testbed, binary: str) -> None:
+    def __init__(self, testbed: DecisionTestbed, binary: str, wants_restore: bool) -> None:
+        self.wants_restore = wants_restore
         self.testbed, self.terminal = testbed, Terminal(testbed, binary)
         self.note = self.terminal.note
         self.also_follows = ""  # a check whose findings are followed even as P3
@@ -63,6 +63,7 @@ class Operator:
         self.dead_ends: list[str] = []
         self.not_understood: list[str] = []
         self.needless_last_resorts: list[str] = []
+        self.undecided_restores: set[str] = set()  # printed commands, even if they were not run
         self.covered: set[str] = set()  # the procedures of the steps, and the operations that have succeeded
         self.copies = list(testbed.backups)  # directories with the files of a server
         self.unsaved: set[str] = set()  # files that `repair save` has not written, because its node is dead
@@ -94,10 +95,13 @@ class Operator:
 
     def choose(self, check: str = "") -> Json | None:
         """The most urgent finding with steps that were not followed yet. If there is none, a P1 gets another try."""
+        open_findings = findings()
+        self.undecided_restores.update(*map(list_undecided_restores, open_findings))
+
         done = [finding["steps"] for finding in self.followed]
         due = [
             f
-            for f in findings()
+            for f in open_findings
             if (f["severity"] != "P3" or f["check"] == self.also_follows)
             and f["steps"]
             and check in ("", f["check"])
@@ -140,13 +144,26 @@ class Operator:
         self.note(
             f"{finding['severity']} {name_of(finding)}{', last resort' * ('is_last_resort' in finding)}: {finding['summary']}"
         )
+        self.undecided_restores.update(list_undecided_restores(finding))
+
         has_ended = self.only_sets_back = False
-        for step in finding["steps"]:
+        for step in self.add_wanted_restores(finding):
             sets_back = self.only_sets_back and any(self.terminal.read(line).sets_back() for line in step["commands"])
             if has_ended or (self.only_sets_back and not sets_back):
                 self.note(f"  (not reached) {step['text']}")
             else:
                 has_ended = not self.take(step)
+
+    def add_wanted_restores(self, finding: Json) -> list[Json]:
+        """The steps of a finding. If the person wants a restore, each decision on it gets the commands that people see."""
+        steps: list[Json] = finding["steps"]
+        if not self.wants_restore:
+            return steps
+
+        shown = read_shown_steps()
+        if "is_last_resort" in finding:
+            shown.reverse()  # the usual steps come first, and can have a decision with the same text
+        return [dict(step, commands=find_commands(step, shown)) if is_restore_decision(step) else step for step in steps]
 
     # Steps
 
@@ -158,7 +175,15 @@ class Operator:
         if NEVER_HAD_KEYS in step["text"] and self.testbed.unassigned:
             self.note("    left out: the slots had keys")
             return True
-        self.has_declined_restore |= not step["commands"] and bool(RESTORE_CHOICE.search(step["text"]))
+
+        if is_restore_decision(step):
+            self.decide_on_restore(step)
+            return True
+
+        if FLUSH_QUESTION.search(step["text"]) and self.testbed.flushed_on_purpose:
+            self.note("    the flush was intended")
+            return False
+
         if not self.by_hand(step) and (step["on_host"] or not step["commands"]):
             self.not_understood.append(step["text"])
             self.note("    not understood")
@@ -166,6 +191,18 @@ class Operator:
         results = [self.fill_in_and_run(line, step) for line in step["commands"]]
         time.sleep(2)
         return all(results) or not step["must_succeed"]
+
+    def decide_on_restore(self, step: Json) -> None:
+        self.note(f"    decision: {'yes' if self.wants_restore else 'no'}")
+        if not self.wants_restore:
+            self.has_declined_restore = True
+        elif not step["commands"]:
+            self.stuck.append(f"a decision shows no command: {step['text']}")
+        else:
+            self.commands += len(step["commands"])
+            for line in step["commands"]:
+                self.fill_in_and_run(f"{line} --yes", step)  # a person would answer on the terminal
+        time.sleep(2)
 
     def by_hand(self, step: Json) -> bool:
         if any("NEW_HOST" in line for line in step["commands"]):
@@ -191,6 +228,8 @@ class Operator:
     def fill_in_and_run(self, line: str, step: Json) -> bool:
         if "BACKUP_HOST" in line:
             return self.restore_copies(line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT)), step)
+        if "cut-aof FILE" in line and self.copies:
+            line = line.replace("FILE", str(self.copies[-1] / "appendonlydir"))
         if "NEW_HOST" in line:
             if re.search("add-node|repair meet", line) or not self.new_server:  # other commands mean the latest new server
                 self.new_server = self.testbed.add_server()
@@ -204,7 +243,6 @@ class Operator:
             return False
         self.testbed.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
-        self.has_declined_restore |= NO_PROVEN_LOSS in output
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
             if not lacks_file and (problem := part.find_problem(its_status, output, step["must_succeed"])):
@@ -214,6 +252,8 @@ class Operator:
                 self.unsaved.update(part.arguments[1:] if part.operation == "save" else [])
         if status == 0 and call.operation:
             self.covered.add(call.operation)
+        if status == 0 and call.operation == "restore":
+            self.covered.add("restore-from-copy" if BACKUP_IP in call.line else "restore-from-file")
         return status == 0
 
     def restore_copies(self, line: str, step: Json) -> bool:
@@ -225,17 +265,16 @@ class Operator:
             newest |= {shard: (copy, aof) for shard, its_slots in enumerate(lab.SLOTS) if not slots.isdisjoint(its_slots)}
         results = []
         for copy, aof in dict.fromkeys(newest.values()):
-            if self.is_needed(copy, aof, step):
+            if self.is_needed(copy, aof):
                 self.note(f"    temporary server for {copy.name}, appendonly {aof}")
                 with self.terminal.serve_copy(copy, aof):
                     results.append(self.run(self.terminal.read(line), step))
         self.commands += len(results[1:])
         return all(results)
 
-    def is_needed(self, copy: Path, aof: str, step: Json) -> bool:
-        """A finding about a loss names the lost keys. Other steps restore whatever is missing, unless they exclude the copy."""
-        is_back = markers_loaded_from(copy, is_aof=aof == "yes") <= self.testbed.with_their_owner()
-        return not (is_back and (UNLESS_RESTORED in step["text"] or self.followed[-1]["check"] == "data_lost"))
+    def is_needed(self, copy: Path, aof: str) -> bool:
+        """The person restores a copy only while clients miss some of its markers."""
+        return not markers_loaded_from(copy, is_aof=aof == "yes") <= self.testbed.with_their_owner()
 
     # By hand
 

@@ -51,9 +51,9 @@ class Outcome:
             self.operator.note(line)
 
     def list_due_markers(self) -> set[str]:
-        """The markers that must be served. Later writes may stay in a file if a step leaves their restore to the person."""
+        """The markers that must be served. They may stay in a copy if a step has offered a restore, and the person declined."""
         declined = self.operator.markers_in_copies() if self.operator.has_declined_restore else set()
-        return self.existed - (declined - self.testbed.first_markers)
+        return self.existed - declined
 
     def list_defects(self) -> list[str]:
         """What keeps the cluster from being repaired now."""
@@ -74,8 +74,14 @@ class Outcome:
         return [text for text, applies in tests.items() if applies]
 
     def take_plain_action(self) -> Json:
-        """Only undoes the faults, and looks for harm."""
-        return self.find_harm(self.undo_faults().shards)
+        """Only undoes the faults, lets `redis-cli` finish an interrupted migration, and looks for harm."""
+        service = self.undo_faults()
+        if self.testbed.has_interrupted_migration:
+            terminal = self.operator.terminal
+            seed = f"{self.testbed.nodes[0].ip}:{lab.PORT}"
+            terminal.run(terminal.read(f"timeout 60 redis-cli --user admin --cluster fix {seed} --cluster-yes"))
+            service = self.testbed.service()
+        return self.find_harm(service.shards)
 
     def undo_faults(self) -> Service:
         self.testbed.undo()
@@ -109,6 +115,7 @@ class Outcome:
             self.find_harm([shard for shard in served_between if shard in service.shards]),
             defects=defects + operator.needless_last_resorts,
             leftover=describe_leftovers(leftovers | testbed.find_leftovers()),  # a frozen node shows its settings only now
+            undecided_restores=sorted(operator.undecided_restores),
             stuck=operator.stuck,
             dead_ends=operator.dead_ends,
             not_understood=operator.not_understood,
@@ -122,11 +129,13 @@ class Outcome:
 
 
 def verdicts(record: Json) -> list[str]:
-    if "broken" in record or not record["followed"]:
+    needs_steps = "never" not in record
+    if "broken" in record or (needs_steps and not record["followed"]):
         return ["VOID"]
     harm = record["lost"] or record.get("unsaved") or record["crashes"] or record["stopped"]
     revivals = list_needless_revivals(record.get("ledger", []))
     words = dict(HARM=harm, STUCK=record["stuck"], LEFTOVER=record["leftover"], REVIVED=revivals)
+    words["UNASKED"] = record.get("undecided_restores")
     if comparison := compare_with_control(record):
         words |= dict(WORSE=comparison.is_worse(), UNDECIDED=comparison.is_undecided())
     return ["UNREPAIRED" if harm or record["defects"] else "REPAIRED", *(word for word, applies in words.items() if applies)]
@@ -137,5 +146,6 @@ def list_problems(record: Json) -> list[str]:
     harm = [lost] * bool(record["lost"]) + [f"shards stopped: {record['stopped']}"] * bool(record["stopped"])
     if unsaved := record.get("unsaved"):
         harm.append(f"{len(unsaved)} confirmed writes are neither served nor in a file of the steps, such as {unsaved[0]}")
+    harm += [f"a restore without a decision: {line}" for line in record.get("undecided_restores", [])]
     revivals = list_needless_revivals(record.get("ledger", []))
     return [*harm, *record["crashes"], *record["defects"], *record["stuck"], *record["leftover"], *revivals]

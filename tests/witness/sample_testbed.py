@@ -5,6 +5,7 @@ import itertools
 from pathlib import Path
 
 import redis
+from redis.connection import AbstractConnection
 
 import lab
 from lab import Json, Node
@@ -44,7 +45,7 @@ class SampleTestbed(LedgerTestbed):
             self.confirmed[key] = FIRST
         super().write_first_keys(node)
 
-    def write_marker(self, connection: redis.Connection, shard: int, marker: str) -> None:
+    def write_marker(self, connection: AbstractConnection, shard: int, marker: str) -> None:
         super().write_marker(connection, shard, marker)
         self.confirmed[marker] = FIRST
 
@@ -56,12 +57,12 @@ class SampleTestbed(LedgerTestbed):
         connection = self.connect(node, 3)
         connection.connect()
         for key, value in zip(keys, itertools.cycle([None, CHANGED])):
-            del self.confirmed[key]
+            before = self.confirmed.pop(key)
             try:
                 is_applied = lab.ask(connection, *(["SET", key, value, "XX"] if value else ["DEL", key]))
             except redis.ResponseError:
                 is_applied = False
-            self.confirmed[key] = value if is_applied else FIRST
+            self.confirmed[key] = value if is_applied else before
         connection.disconnect()
 
     def change_everywhere(self) -> None:
@@ -90,6 +91,10 @@ class SampleTestbed(LedgerTestbed):
                 self.other(node)("DEL", key)
                 self.confirmed[key] = None
         self.untouched[node.shard] = [n for n in self.untouched[node.shard] if self.confirmed.get(name_sample(node.shard, n))]
+
+    def count_jobs(self) -> int:
+        """Each scenario with jobs drains them, so any job on a primary has come back."""
+        return sum(len(self.ask(node, "KEYS", "*job*")) for node in set(self.find_owners(self.nodes).values()))
 
     def count_lost_expiries(self) -> int:
         owners = set(self.find_owners(self.nodes).values())

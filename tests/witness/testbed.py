@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import redis
+from redis.connection import AbstractConnection
 
 import lab
 from lab import Node
@@ -72,7 +73,6 @@ class Testbed(lab.Lab):
         self.backups: list[Path] = []  # directories with an RDB file, which the operator has
         for node in self.primaries:
             self.write_first_keys(node)
-        self.first_markers = set[str]().union(*map(self.in_memory, self.primaries))  # a shard without them has lost its data
         for node in self.nodes if persistence == "rdb" else []:
             self.save_to_disk(node)
         for node in self.primaries:
@@ -93,13 +93,13 @@ class Testbed(lab.Lab):
         """Writes the keys that are in the RDB files, too."""
         self.do_write(node, 200)
 
-    def write_marker(self, connection: redis.Connection, shard: int, marker: str) -> None:
+    def write_marker(self, connection: AbstractConnection, shard: int, marker: str) -> None:
         lab.ask(connection, "SET", marker, "x")
 
     def audit(self) -> None:
         """Compares the owners of the slots with the ledger, in a testbed that has one."""
 
-    def connect(self, node: Node, timeout: float = 1) -> redis.Connection:
+    def connect(self, node: Node, timeout: float = 1) -> AbstractConnection:
         """A connection of the application."""
         login = lab.login("app", timeout)
         if not self.shape.tls:
@@ -236,7 +236,7 @@ class Testbed(lab.Lab):
     def reconnect(self, node: Node) -> None:
         """The network of a zone returns for all its nodes at once."""
         nodes = set(self.list_zone(node) if self.shape.zones else [node]) - self.gone
-        for other, how in [block for block in self.blocked if block[0] in nodes]:
+        for other, how in [block for block in self.blocked.copy() if block[0] in nodes]:
             lab.run("nft", f"delete element ip lab {how} {{ {other.ip} }}")
             self.blocked.remove((other, how))
 
