@@ -1,4 +1,4 @@
-"""A testbed with the faults of decisions.txt: an intended flush, a half-moved slot, a far zone and a slow repair."""
+"""A testbed with the faults of decisions.txt, such as an intended flush or a half-moved slot."""
 
 import threading
 import time
@@ -47,6 +47,17 @@ class DecisionTestbed(SampleTestbed):
         keys = sorted(node("CLUSTER", "GETKEYSINSLOT", slot, 1000))
         node("MIGRATE", target.ip, lab.PORT, "", 0, 2000, "AUTH2", "admin", lab.PASSWORD, "KEYS", *keys[::2])
         self.has_interrupted_migration = True
+
+    def do_chain(self, node: Node) -> None:
+        """CLUSTER REPLICATE refuses to follow a replica, so an edit of nodes.conf stands in for the race that causes a chain."""
+        primary = self.mate(node)
+        self.stop(node)
+
+        file = node.dir / "nodes.conf"
+        file.write_text(file.read_text().replace(f"myself,slave {primary.id}", f"myself,slave {self.mate(primary).id}"))
+
+        self.do_start(node)
+        lab.until(lambda: self.is_linked(node) and self.find_primary(node) is self.mate(primary))
 
     def do_slow_repair(self, node: Node, seconds: str) -> None:
         self.slow_repairs[node] = threading.Timer(float(seconds), super().reconnect, [node])

@@ -8,7 +8,6 @@ from typing import NamedTuple
 from lab import Json
 
 RESTORE_DECISION = "Decide whether to restore"
-FLUSH_QUESTION = re.compile(r"\bwhether\b[^.]*\bflush[^.]*\bintended")
 RESTORES = re.compile(r"repair (?:restore|move-orphans) |repair rejoin (?!.*--no-restore)|--if-lost|--primary-is-emptied")
 
 
@@ -21,6 +20,10 @@ class ShownStep(NamedTuple):
 
 def is_restore_decision(step: Json) -> bool:
     return bool(step["text"].startswith(RESTORE_DECISION))
+
+
+def is_flush_question(step: Json) -> bool:
+    return "ask-about-a-flush" in step["procedures"]
 
 
 def list_undecided_restores(finding: Json) -> list[str]:

@@ -8,7 +8,7 @@ import time
 import redis
 
 import lab
-from decisions import FLUSH_QUESTION
+from decisions import is_flush_question
 from exporter import CLUSTER, fetch, findings, list_open, name_of, write_call
 from lab import Json
 from oncall import Operator
@@ -16,6 +16,7 @@ from terminal import BACKUP_IP
 from testbed import within
 
 FULL_COVERAGE = "cluster-require-full-coverage"
+HOST_QUESTION = re.compile(r"dead, or [^.]*(?:cut off|own clients)[^.]*\?")
 
 
 def watch_check(check: str, opened: set[str]) -> None:
@@ -82,12 +83,12 @@ class Expectations:
     # Before the steps
 
     def first_step_asks_about_flush(self) -> bool:
-        texts = [finding["steps"][0]["text"] for finding in findings() if finding["check"] == "keys_flushed"]
-        return bool(texts) and all(map(FLUSH_QUESTION.search, texts))
+        steps = [finding["steps"][0] for finding in findings() if finding["check"] == "keys_flushed"]
+        return bool(steps) and all(map(is_flush_question, steps))
 
     def steps_ask_whether_host_is_cut_off(self) -> bool:
         texts = [step["text"] for finding in findings() for step in finding["steps"] if step["action"] == "resume"]
-        return bool(texts) and all("dead" in text and "cut off" in text for text in texts)
+        return bool(texts) and all(map(HOST_QUESTION.search, texts))
 
     def steps_offer_new_host(self) -> bool:
         return any("NEW_HOST" in json.dumps([it["steps"], it["last_resort"]]) for it in self.list_findings())

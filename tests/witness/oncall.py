@@ -13,7 +13,7 @@ from pathlib import Path
 import lab
 from calls import Call
 from decision_testbed import DecisionTestbed
-from decisions import FLUSH_QUESTION, find_commands, is_restore_decision, list_undecided_restores
+from decisions import find_commands, is_flush_question, is_restore_decision, list_undecided_restores
 from exporter import findings, list_open, name_of, read_shown_steps
 from lab import Json, Node
 from markers import markers_in, markers_loaded_from, markers_saved_in, slot_of
@@ -180,7 +180,7 @@ class Operator:
             self.decide_on_restore(step)
             return True
 
-        if FLUSH_QUESTION.search(step["text"]) and self.testbed.flushed_on_purpose:
+        if is_flush_question(step) and self.testbed.flushed_on_purpose:
             self.note("    the flush was intended")
             return False
 
