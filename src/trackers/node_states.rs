@@ -16,6 +16,7 @@
 mod memory_growth;
 mod memory_surge;
 mod own_address;
+mod save_times;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::time::MonotonicTime;
+use save_times::StoredSaveTimes;
 use work::LastWork;
 pub use work::Work;
 pub(super) use work::WorkFacts;
@@ -79,6 +81,8 @@ struct NodeState {
     memory: MemorySurge,
     #[serde(skip)]
     growth: MemoryGrowth,
+    #[serde(default)]
+    keys: StoredSaveTimes,
 }
 
 /// How the last RDB save ended.
@@ -146,6 +150,7 @@ impl NodeStateTracker {
             node.work.update(view, member, facts);
             node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
             node.has_old_address = update_own_address(&mut node.own_address, member);
+            node.keys = StoredSaveTimes::default();
             node.memory.update(member, view.polled_at);
             if let Some(replying) = view.replying_node(member.id) {
                 node.growth.update(replying);

@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::position::Position;
 use crate::counters::Process;
 use crate::previous_poll::PreviousPoll;
 use continuity::LastReply;
@@ -87,7 +88,9 @@ struct SlotOwner {
     total: u64,
     /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
     moved_in: i64,
-    #[serde(flatten)]
+    #[serde(default)]
+    position: Option<Position>,
+    #[serde(default)]
     last_reply: LastReply,
 }
 
@@ -193,6 +196,7 @@ impl DataLossTracker {
             replied_at: view.polled_at,
             moved_in: if open_loss.is_some() { moved_in } else { 0 },
             loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
+            position: Position::from_member(member, view.polled_at),
             last_reply: LastReply::from_owner(view, member),
             keys,
             total,
@@ -240,11 +244,12 @@ impl SlotOwner {
         member: &Member,
         snapshot: &NodeSnapshot,
     ) -> Option<DataLoss> {
+        let position = self.position.as_ref();
         let cause = match &self.holder {
             Holder::Process(before) if before.has_sent(snapshot) => return None,
-            Holder::Process(_) if self.last_reply.is_in_files_of(member) => return None,
+            Holder::Process(_) if self.last_reply.is_in_files_of(member, position) => return None,
             Holder::Process(_) => LossCause::Restart,
-            Holder::PreviousPrimary(_) if self.last_reply.was_replicated_to(member) => return None,
+            Holder::PreviousPrimary(_) if self.last_reply.was_replicated_to(member, position) => return None,
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
         // One slot that has left meanwhile may have had all keys.

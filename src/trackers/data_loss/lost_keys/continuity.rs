@@ -9,11 +9,10 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::shard::{count_keys_at_start, is_most_lost};
 
-/// How far an owner of slots had written at its last reply.
+/// The AOF and the replicas of an owner of slots at its last reply.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct LastReply {
-    position: Option<Position>,
     /// The size of its AOF; `None` if it wrote none.
     aof_bytes: Option<u64>,
     /// Its replicas that lacked most of its keys, whatever their offsets were.
@@ -30,30 +29,25 @@ impl LastReply {
             }
         }
 
-        Self {
-            position: Position::from_member(owner, view.polled_at),
-            aof_bytes: read_aof_size(owner),
-            incomplete_replicas,
-        }
+        Self { aof_bytes: read_aof_size(owner), incomplete_replicas }
     }
 
-    /// Whether a restarted owner has loaded a file with all these writes.
+    /// Whether a restarted owner has loaded a file with all writes up to that reply, which had this position.
     ///
     /// An AOF has no offset, but each deletion makes it longer. A shorter AOF was cut, replaced or rewritten, and a poll cannot
     /// tell which.
-    pub(super) fn is_in_files_of(&self, restarted: &Member) -> bool {
+    pub(super) fn is_in_files_of(&self, restarted: &Member, position: Option<&Position>) -> bool {
         if let (Some(before), Some(now)) = (self.aof_bytes, read_aof_size(restarted)) {
             return now > before && count_keys_at_start(restarted) != Some(0);
         }
 
         let loaded = restarted.snapshot_with_info().and_then(NodeSnapshot::count_loaded_keys);
-        loaded.is_some_and(|keys| keys > 0)
-            && self.position.as_ref().is_some_and(|last| last.is_in_file_of(restarted))
+        loaded.is_some_and(|keys| keys > 0) && position.is_some_and(|last| last.is_in_file_of(restarted))
     }
 
-    /// Whether a promoted replica has received all these writes.
-    pub(super) fn was_replicated_to(&self, promoted: &Member) -> bool {
-        let Some(last) = &self.position else { return false };
+    /// Whether a promoted replica has received all writes up to that reply, which had this position.
+    pub(super) fn was_replicated_to(&self, promoted: &Member, position: Option<&Position>) -> bool {
+        let Some(last) = position else { return false };
 
         promoted.measure_missing(&last.replid, last.offset) == Some(0)
             && !self.incomplete_replicas.contains(&promoted.id)
