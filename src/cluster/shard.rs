@@ -36,8 +36,8 @@ pub use copies::{
 };
 pub use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,
-    failover_candidates, find_promotion_blocker, is_missed_by_primary, link_down_reason, replicas_in_sync,
-    replicas_of,
+    failover_candidates, find_promotion_blocker, has_missed_promotion, is_missed_by_primary,
+    link_down_reason, replicas_in_sync, replicas_of,
 };
 pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub use histories::Histories;

@@ -194,3 +194,9 @@ pub fn link_down_reason(replica: &Member) -> Option<String> {
     let doing = if link.sync_in_progress { ", in full sync" } else { "" };
     Some(format!("its link is down{down}{doing}"))
 }
+
+/// Whether a node still lists a primary as a replica. It then refuses to follow that primary, and so cannot replace it. Only the
+/// primary itself can correct that entry.
+pub fn has_missed_promotion(node: &Member, primary: &Member) -> bool {
+    node.primary != Some(primary.id) && node.row_of(primary.id).is_some_and(|row| row.primary.is_some())
+}

@@ -5,6 +5,7 @@ use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role, situation};
+use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::Presence::Silent;
 use rce_cluster::shard::{count_extra_keys, rank_replicas};
 
@@ -19,7 +20,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         running.extend((node.keys() != Some(0)).then_some(node));
     }
     let (hiding, running): (Vec<_>, Vec<_>) =
-        running.into_iter().partition(|node| has_keys_of_other_slots(node, call.view));
+        running.into_iter().partition(|node| may_hide_keys(node, call.view));
     Finding::default()
         .with_nodes(role::RUNNING, running)
         .with_nodes("HIDING", hiding)
@@ -27,8 +28,14 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::EMPTIED, emptied)
 }
 
-/// A replica gives out only the keys in the slots of its primary.
-fn has_keys_of_other_slots(node: &Member, view: &ClusterView) -> bool {
+/// A replica gives out only the keys in the slots of its primary, and a primary gives out none in slots without an owner.
+fn may_hide_keys(node: &Member, view: &ClusterView) -> bool {
+    if node.is_primary()
+        && let Some(reply) = node.cluster_nodes()
+    {
+        return SlotSet::union_of(reply.table.rows.iter().map(|row| &row.slots)) != SlotSet::all();
+    }
+
     let primary = node.own_row().and_then(|row| row.primary);
     primary.is_some_and(|id| node.row_of(id).is_none_or(|row| row.slots.is_empty()))
         || view.primary_of(node).is_some_and(|primary| count_extra_keys(primary, node) > 0)

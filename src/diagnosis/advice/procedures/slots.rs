@@ -6,10 +6,15 @@ use rce_cluster::shard::is_absent;
 
 /// The argument are the absent nodes. An owner that is down has a finding of its own, which decides whether it is started or replaced.
 pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
-    let (waiting, joining): (Vec<_>, Vec<_>) =
+    let (waiting, others): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| node.is_loading() || (node.owns_slots() && !node.is_up()));
+    let (cut_off, joining): (Vec<_>, Vec<_>) =
+        others.into_iter().partition(|node| node.is_up() && node.is_primary());
 
-    call.name_nodes(role::ABSENT).with_nodes(role::JOINING, joining).with_nodes(role::WAITING, waiting)
+    call.name_nodes(role::ABSENT)
+        .with_nodes(role::CUTOFF, cut_off)
+        .with_nodes(role::JOINING, joining)
+        .with_nodes(role::WAITING, waiting)
 }
 
 pub(super) fn wait_before_rebalance(call: &Call<'_>) -> Finding {

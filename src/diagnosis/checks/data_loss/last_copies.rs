@@ -60,7 +60,8 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let position = |node: &&Member| std::ptr::from_ref(*node);
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
-    let replicas = nodes.iter().flat_map(|node| view.followers(node.id));
+    let direct = nodes.iter().flat_map(|node| view.followers(node.id));
+    let replicas = direct.flat_map(|replica| view.followers(replica.id).chain([replica]));
     nodes.extend(replicas.filter(|node| node.is_up() || is_started_later(context, node)).collect_vec());
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);

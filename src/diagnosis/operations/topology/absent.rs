@@ -2,24 +2,11 @@
 
 use super::plan::list_nodes;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::shard::Presence;
-
-fn list_absent(view: &ClusterView) -> impl Iterator<Item = &Member> {
-    view.members.iter().filter(|node| view.find_presence(node) != Presence::Connected)
-}
+use rce_cluster::shard::{is_absent, list_absent_nodes};
 
 /// The caution about absent nodes for a change of slots in the shards of the `concerned` nodes.
-///
-/// For example, a former target that returns with its mark `IMPORTING` can win its shard back on Valkey 9. The shard of a replaced
-/// primary is often unknown, so such a node counts for each shard.
 pub(super) fn describe_absent_nodes(view: &ClusterView, concerned: &[&Member]) -> Option<String> {
-    let mut absent = Vec::new();
-    for node in list_absent(view) {
-        let is_shard_known = view.owners().any(|owner| owner.shard == node.shard);
-        if !is_shard_known || concerned.iter().any(|other| other.shard == node.shard) {
-            absent.push(node);
-        }
-    }
+    let absent = list_absent_nodes(view, concerned);
     if absent.is_empty() {
         return None;
     }
@@ -33,7 +20,7 @@ pub(super) fn describe_absent_nodes(view: &ClusterView, concerned: &[&Member]) -
 
 /// What a person can do after any refusal.
 pub fn advise_after_refusal(view: &ClusterView) -> String {
-    let absent = Vec::from_iter(list_absent(view));
+    let absent = Vec::from_iter(view.members.iter().filter(|node| is_absent(view, node)));
     let fallback = if absent.is_empty() {
         "do the steps of the other findings first".to_owned()
     } else {

@@ -12,7 +12,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::shard::{
-    KeyShortage, Liveness, Votes, find_key_shortage, find_liveness, find_root, is_serving,
+    KeyShortage, Liveness, Votes, find_key_shortage, find_liveness, find_root, has_missed_promotion,
+    is_serving,
 };
 use risks::{judge_handover, judge_replacement};
 
@@ -110,6 +111,13 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
     let primary = find_replaced(view, node, request)?;
     let (method, threat) = choose_method(view, node, primary, request)?;
     require_keys(node, method, request)?;
+    if has_missed_promotion(node, primary) {
+        return Err(Stop::Refuse(format!(
+            "{node} has missed the promotion of {primary}, and so cannot replace it. Keep its keys with `repair save {node} FILE`, \
+             and then start {primary}."
+        )));
+    }
+
     let mut commands = Vec::new();
     if node.primary != Some(primary.id) {
         commands.push(NodeCommand::new(target, "CLUSTER REPLICATE").with(primary.id));

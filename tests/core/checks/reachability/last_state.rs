@@ -47,7 +47,7 @@ fn replica_that_blocks_in_its_full_sync_is_not_restarted() {
     let killed = watch(&[syncing, failed(healthy(), "r1")]);
     assert_says(&killed, "node_failed", "receiving a full sync. It may have been killed");
     // No poll has shown it with the keys of its primary.
-    killed.assert_steps("node_failed", &["Copy the data directory", "Start"]);
+    killed.assert_steps("node_failed", &["Copy the data directory", "Start", "Decide"]);
 }
 
 #[test]

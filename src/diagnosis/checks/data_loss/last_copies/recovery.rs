@@ -9,7 +9,7 @@ use crate::checks::framework::remembered::{last_keys, replicated_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
-use rce_cluster::shard::{Votes, describe_outdated_epoch, find_winner, replicas_of};
+use rce_cluster::shard::{Votes, describe_outdated_epoch, find_winner, has_missed_promotion, replicas_of};
 
 /// How the slots of a stopped primary are served again.
 pub(in crate::checks) enum Recovery<'a> {
@@ -31,7 +31,9 @@ pub(in crate::checks) fn choose_recovery<'a>(context: &Context<'a>, primary: &Me
     let groups =
         [candidates.with_keys, candidates.without_votes, candidates.indirect, candidates.with_old_keys];
     for mut group in groups {
-        group.retain(|replica| replica.count_shard_keys() != Some(0));
+        group.retain(|replica| {
+            replica.count_shard_keys() != Some(0) && !has_missed_promotion(replica, primary)
+        });
         if group.iter().any(|replica| may_replace(context, replica, primary))
             && let Some(best) = group.iter().min_by_key(|it| describe_outdated_epoch(view, it).is_some())
         {
