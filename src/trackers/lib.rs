@@ -162,8 +162,8 @@ impl Trackers {
     ) -> HistorySummary {
         if view.is_other_cluster {
             // The topology is kept for one more comparison, which reports that the cluster was replaced.
-            let (topology, host_names) =
-                (std::mem::take(&mut self.topology), std::mem::take(&mut self.host_names));
+            let topology = std::mem::take(&mut self.topology);
+            let host_names = std::mem::take(&mut self.host_names);
             *self = Self { topology, host_names, ..Self::default() };
         }
         let last = previous.view.as_deref();
@@ -172,7 +172,8 @@ impl Trackers {
 
         // Nodes, slots and replication.
         let topology = self.topology.update(view, last, interval);
-        let (changes, had_slots) = (&topology.changes, topology.slots_served_at.is_some());
+        let changes = &topology.changes;
+        let had_slots = topology.slots_served_at.is_some();
         let last_with_slots = last.filter(|_| had_slots);
         if !had_slots {
             self.unformed_at = replied_at;
@@ -185,8 +186,8 @@ impl Trackers {
         update_conflicts(&mut self.slot_conflicts, view);
         let new_connections = self.new_connections.update(view);
         let (replication_lags, lag_details) = self.replication.update(view);
-        let (clock_offsets, write_rates) =
-            (self.replication.clocks(view), self.replication.write_rates(view));
+        let clock_offsets = self.replication.clocks(view);
+        let write_rates = self.replication.write_rates(view);
         let full_syncs = self.full_syncs.update(view, last, &new_restarts, &self.restarts.all);
 
         // Migrations, and where the keys are.

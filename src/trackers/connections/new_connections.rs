@@ -122,8 +122,8 @@ impl Series {
     }
 
     fn add_sample(&mut self, snapshot: &NodeSnapshot, sample: Sample) {
-        let (now, window) =
-            (snapshot.queried_at, Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL });
+        let now = snapshot.queried_at;
+        let window = Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL };
         let step = self.recent.add(snapshot, now, sample, window);
         if step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1)) > Some(0.0) {
             self.accepted_other_at = Some(now);
@@ -144,7 +144,8 @@ impl Series {
 
     /// The usual rate is the median, so that one peak does not count. Clients that had stopped connecting earlier show nothing.
     fn find_standstill(&self, now: MonotonicTime) -> Option<Standstill> {
-        let (seconds, rates) = (now.seconds_since(self.accepted_at), &self.usual_rates);
+        let seconds = now.seconds_since(self.accepted_at);
+        let rates = &self.usual_rates;
         if seconds < MIN_STANDSTILL || rates.len() < MIN_SPANS || rates.back() == Some(&0.0) {
             return None;
         }

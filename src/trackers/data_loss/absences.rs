@@ -237,7 +237,8 @@ impl AbsenceTracker {
     ) -> Option<Absence> {
         let successor = view.member(self.nodes.get(&member.id)?.owner.filter(|id| *id != member.id)?)?;
         let owner = self.nodes.get(&successor.id)?;
-        let (lost_keys_at, lost_slots_at) = (owner.find_last_loss(), owner.lost_slots_at);
+        let lost_keys_at = owner.find_last_loss();
+        let lost_slots_at = owner.lost_slots_at;
         let node = self.nodes.get_mut(&member.id)?;
         node.follow_own_writes(member, successor, writes);
         let has_lost_slots = node.follow_slots(view, successor);
@@ -313,8 +314,8 @@ impl NodeCopy {
         if !successor.is_up() {
             return 0;
         }
-        let (first, calls) =
-            (&mut self.since_applied.first_deletes, successor.count_calls(&DELETING_COMMANDS));
+        let first = &mut self.since_applied.first_deletes;
+        let calls = successor.count_calls(&DELETING_COMMANDS);
         first.take_if(|(id, before)| *id != successor.id || *before > calls);
         calls - first.get_or_insert((successor.id, calls)).1
     }

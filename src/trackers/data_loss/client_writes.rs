@@ -55,7 +55,8 @@ fn find_offsets_without_writes<'a>(
     before: &NodeSnapshot,
     now: &'a NodeSnapshot,
 ) -> Option<(&'a str, RangeInclusive<u64>)> {
-    let (first, last) = (before.replication.as_ref().ok()?, now.replication.as_ref().ok()?);
+    let first = before.replication.as_ref().ok()?;
+    let last = now.replication.as_ref().ok()?;
     let has_saved = ["rdb_last_save_time", "rdb_saves"].iter().any(|it| before.text(it) != now.text(it));
     let is_unchanged = if has_saved {
         // A save resets the number of changes, so the commands decide.

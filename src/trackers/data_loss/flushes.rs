@@ -171,7 +171,8 @@ impl FlushTracker {
         }
         let (keys, is_loss) = removal.count_keys(command);
         let (held_until, emptied_at) = removal.fall_times().unwrap_or((since, now));
-        let (node, shard) = (member.id, Arc::clone(&member.shard));
+        let node = member.id;
+        let shard = Arc::clone(&member.shard);
         if keys > 0 {
             self.events.push(Event::KeysFlushed { node: Arc::clone(&member.label), id: node, command, keys });
             self.recent.retain(|earlier| {
@@ -204,7 +205,8 @@ fn is_undone(flush: &Flush, nodes: &BTreeMap<NodeId, NodeState>, view: &ClusterV
 
 impl NodeState {
     fn with_reading(mut self, now: Reading, view: &ClusterView) -> Self {
-        let (before, window) = (&self.last, &mut self.window);
+        let before = &self.last;
+        let window = &mut self.window;
         window.was_primary |= before.is_primary || now.is_primary;
         window.was_replica |= !before.is_primary || !now.is_primary;
         let is_reset =

@@ -59,7 +59,8 @@ impl KeptKeyTracker {
         view: &ClusterView,
         orphaned: &BTreeMap<NodeId, OrphanedKeys>,
     ) -> (BTreeMap<NodeId, KeptKeys>, BTreeSet<NodeId>) {
-        let (mut kept, mut to_count) = (BTreeMap::new(), BTreeSet::new());
+        let mut kept = BTreeMap::new();
+        let mut to_count = BTreeSet::new();
         let mut known = std::mem::take(&mut self.nodes);
         for member in &view.members {
             let (fewest, most) = bound_surplus(view, member).unwrap_or((0, u64::MAX));
@@ -159,7 +160,9 @@ impl Counted {
                 return (!self.is_served).then_some(KeptKeys::Uncounted);
             }
         }
-        let (keys, slots, counted_at) = (self.keys, self.slots.clone(), self.counted_at);
+        let keys = self.keys;
+        let slots = self.slots.clone();
+        let counted_at = self.counted_at;
         Some(KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at })
     }
 }
@@ -168,7 +171,8 @@ impl Counted {
 fn bound_surplus(view: &ClusterView, replica: &Member) -> Option<(u64, u64)> {
     let primary = view.primary_of(replica).filter(|it| it.owns_slots() && it.is_followed_by(replica))?;
     let lag = primary.replication()?.offset?.abs_diff(replica.replication()?.offset?) / MIN_BYTES_PER_KEY;
-    let (own, keys) = (primary.keys()?, replica.keys()?);
+    let own = primary.keys()?;
+    let keys = replica.keys()?;
     Some((keys.saturating_sub(own).saturating_sub(lag), keys.saturating_add(lag).saturating_sub(own)))
 }
 

@@ -48,7 +48,8 @@ impl FailedHandoverTracker {
             let Some((snapshot, cluster)) = owner.snapshot_with_info().zip(owner.cluster_info()) else {
                 continue;
             };
-            let (received, epoch) = (cluster.count_received_handover_requests(), owner.config_epoch);
+            let received = cluster.count_received_handover_requests();
+            let epoch = owner.config_epoch;
             let step = self.readings.entry(owner.id).or_default().add(
                 snapshot,
                 now,

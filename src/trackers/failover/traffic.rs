@@ -264,7 +264,9 @@ impl WatchedFailover {
 
     /// Adds the readings of a poll, and computes the rates of the last `window` seconds.
     fn measure(&mut self, view: &ClusterView, requests: &[NodeRequests], window: f64) {
-        let (mut commands, mut replica_lookups, mut old) = (None, 0.0, Rates::default());
+        let mut commands = None;
+        let mut replica_lookups = 0.0;
+        let mut old = Rates::default();
         let mut earlier = std::mem::take(&mut self.readings);
         self.traffic.redirects = None;
         for member in nodes_of_shard(view, &self.traffic) {
@@ -311,7 +313,8 @@ impl WatchedFailover {
 
     /// The event, once the commands have sufficed for [`CONFIRMING_WINDOWS`].
     fn detect_return(&mut self, new: &Member, limits: &Limits) -> Option<Event> {
-        let (enough, known) = (self.traffic.before * limits.failover_traffic_ratio, self.enough_since.take());
+        let enough = self.traffic.before * limits.failover_traffic_ratio;
+        let known = self.enough_since.take();
         if self.has_returned || self.traffic.now? < enough {
             return None;
         }

@@ -55,7 +55,8 @@ impl SyncDurations {
             let seconds = view.polled_at.seconds_since(since);
             self.running.insert(replica.id, RunningSync { attempt, since, seconds });
         } else if link.up {
-            let (sync, size) = (known?, replica.info()?.unsigned("used_memory")?);
+            let sync = known?;
+            let size = replica.info()?.unsigned("used_memory")?;
             self.finished.retain(|id, _| view.member(*id).is_some());
             self.finished.extend([replica.id, sync.attempt.0].map(|id| (id, (sync.seconds, size))));
         }

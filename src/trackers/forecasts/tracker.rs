@@ -135,7 +135,8 @@ impl ForecastTracker {
             if !self.resources.get(&(id, resource)).is_some_and(|history| history.grows_by_buffers(&trend)) {
                 continue;
             }
-            let (mut nodes, mut kinds) = (hosts.nodes_of_machine(member).to_vec(), &BufferKind::ALL[..]);
+            let mut nodes = hosts.nodes_of_machine(member).to_vec();
+            let mut kinds = &BufferKind::ALL[..];
             if resource == Resource::Memory {
                 nodes.retain(|node| node.member.id == id);
                 kinds = &BufferKind::IN_MAXMEMORY;

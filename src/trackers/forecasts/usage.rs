@@ -20,7 +20,8 @@ pub(super) fn measure_usage(
     write_rates: &[Option<f64>],
     syncs: &SyncDurations,
 ) -> Vec<Usage> {
-    let (hosts, mut all) = (Hosts::new(view, limits), Vec::new());
+    let hosts = Hosts::new(view, limits);
+    let mut all = Vec::new();
     for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
         all.extend(measure_memory(node).or_else(|| measure_host_memory(&hosts, node)));
         all.extend(measure_connections(node));
@@ -78,7 +79,9 @@ fn measure_connections(node: Node<'_>) -> Option<Usage> {
 fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Option<Usage> {
     let busy = load.busy.filter(|busy| !busy.is_overstated)?;
     let used = busy.cpu.filter(|_| busy.is_waiting()).unwrap_or(busy.share);
-    let (node, resource, limit) = (node.member.id, Resource::MainThread, limits.busy_ratio);
+    let node = node.member.id;
+    let resource = Resource::MainThread;
+    let limit = limits.busy_ratio;
     (used >= MIN_BUSY).then_some(Usage { node, resource, used, limit, detail: UsageDetail::None })
 }
 

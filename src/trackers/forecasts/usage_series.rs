@@ -162,7 +162,8 @@ impl UsageSeries {
     }
 
     fn forecast_at_scale(&mut self, index: usize, limit: f32) -> Option<Trend> {
-        let (scale, known) = (&SCALES[index], self.scales[index].growth.take());
+        let scale = &SCALES[index];
+        let known = self.scales[index].growth.take();
         let has_new_peak = std::mem::take(&mut self.scales[index].has_new_peak);
         let growth = if has_new_peak { self.fit(index, limit, known.is_some()) } else { known }?;
         let seconds_left = self.project(index, growth, limit);
@@ -191,7 +192,8 @@ impl UsageSeries {
 
     /// Seconds until the limit, if the samples of the last lag repeat, each time higher by `growth`.
     fn project(&self, index: usize, growth: f32, limit: f32) -> f64 {
-        let (scale, mut seconds) = (&SCALES[index], f64::INFINITY);
+        let scale = &SCALES[index];
+        let mut seconds = f64::INFINITY;
         for (age, peak) in self.scales[index].peaks.iter().rev().take(scale.lag).enumerate() {
             if peak.is_finite() {
                 let lags = f64::from((limit - peak) / growth).ceil().max(1.0);
@@ -209,7 +211,8 @@ impl UsageSeries {
             return None;
         }
         let differences = self.compare(index)?;
-        let (growth, count) = (median(&differences), differences.len());
+        let growth = median(&differences);
+        let count = differences.len();
         let agreeing = differences.iter().filter(|difference| **difference >= growth / 2.0).count();
         let needed = if goes_on { CERTAINTY_TO_GO_ON } else { CERTAINTY };
         if growth <= 0.0 || (agreeing as f32 / count as f32) < needed {
@@ -220,7 +223,8 @@ impl UsageSeries {
             let least = if index == HOURS { 0.0 } else { growth / 2.0 };
             return (median(&differences[count - 3..]) > least).then_some(growth);
         }
-        let (early, late) = (median(&differences[..count / 3]), median(&differences[count - count / 3..]));
+        let early = median(&differences[..count / 3]);
+        let late = median(&differences[count - count / 3..]);
         // Where every day is higher than the one before, a new peak is no news at a finer scale.
         let expected = self.least_daily_growth().filter(|_| index != HOURS).unwrap_or(0.0);
         (late >= early.max(growth) * MIN_SPEED && peak - growth > self.usual_peak(scale) + expected)
@@ -229,7 +233,8 @@ impl UsageSeries {
 
     /// By how much each recent sample exceeds the one a lag before, oldest first; `None` if too many are missing.
     fn compare(&self, index: usize) -> Option<Vec<f32>> {
-        let (scale, peaks) = (&SCALES[index], &self.scales[index].peaks);
+        let scale = &SCALES[index];
+        let peaks = &self.scales[index].peaks;
         let first = peaks.len().checked_sub(scale.lag + scale.comparisons)?;
         let pairs = peaks.range(first + scale.lag..).zip(peaks.range(first..));
         let mut differences = Vec::from_iter(pairs.map(|(later, earlier)| later - earlier));

@@ -71,15 +71,16 @@ impl ActivityTracker {
         waited: Duration,
         delay: Option<Delay>,
     ) -> Option<bool> {
-        let (now, own) =
-            (Activity::from_snapshot(snapshot)?, [snapshot.exporter_connections, snapshot.pings.sent]);
+        let now = Activity::from_snapshot(snapshot)?;
+        let own = [snapshot.exporter_connections, snapshot.pings.sent];
         let (span, (before, earlier_own)) =
             self.readings.add(snapshot, snapshot.queried_at.plus(waited), (now, own), Window::PREVIOUS)?;
         let (busy, all_wake_ups) =
             span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
         // A delay on the exporter's path holds up its probes and PINGs, too, so their wake-ups must not be missed then.
         let [connections, pings] = [0, 1].map(|it| count_growth(own[it], earlier_own[it]) as f64);
-        let (wake_ups, seconds) = ((all_wake_ups - pings * WAKE_UPS_PER_PING).max(0.0), span.seconds);
+        let wake_ups = (all_wake_ups - pings * WAKE_UPS_PER_PING).max(0.0);
+        let seconds = span.seconds;
         if let Some(delay) = delay {
             return Some(match delay.may_include_clients {
                 true => all_wake_ups < self.count_timer_cycles(snapshot) * (seconds - delay.seconds / 2.0),

@@ -51,7 +51,8 @@ impl Reading {
         let (now, then) = self.thread.zip(earlier.thread)?;
         let share =
             |now: Option<f64>, then: Option<f64>| Some((span.growth(now?, then?)? / span.seconds).min(1.0));
-        let (cpu, elapsed) = (share(now.cpu, then.cpu), share(now.elapsed, then.elapsed));
+        let cpu = share(now.cpu, then.cpu);
+        let elapsed = share(now.elapsed, then.elapsed);
         // It has gone down in a reset that no other counter shows, and the CPU time would overstate the load.
         if elapsed.is_none() && now.elapsed.and(then.elapsed).is_some() {
             return None;

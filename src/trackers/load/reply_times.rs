@@ -57,7 +57,9 @@ impl<'a> Surroundings<'a> {
     ) -> Self {
         let mut new =
             Self { view, limits, usual_of_peers: None, are_most_late: false, do_most_lose_packets: false };
-        let (mut late, mut losing, mut all) = (0, 0, 0);
+        let mut late = 0;
+        let mut losing = 0;
+        let mut all = 0;
         for (member, replies) in view.members.iter().zip(replies) {
             losing += usize::from(replies.is_some_and(|it| it.lost != 0));
             let Some(usual) = replies.and_then(ReplyTimes::usual) else { continue };
@@ -116,10 +118,8 @@ impl ReplyTimes {
         surroundings: &Surroundings<'_>,
     ) -> Option<SlowReplies> {
         let snapshot = member.snapshot.as_deref()?;
-        let (at, seconds) = (
-            snapshot.queried_at,
-            measure_response(surroundings.view, snapshot).map(|time| time.as_secs_f64()),
-        );
+        let at = snapshot.queried_at;
+        let seconds = measure_response(surroundings.view, snapshot).map(|time| time.as_secs_f64());
         let is_missing = member.error_cause().is_some_and(ErrorCause::is_missing_reply)
             || matches!(member.query_error(), Some(QueryError::Busy(_)));
         let seconds = seconds.filter(|_| !is_missing);
@@ -180,7 +180,9 @@ impl ReplyTimes {
     }
 
     fn judge(&mut self, now: MonotonicTime, usual_seconds: f64, limits: &Limits) -> Option<SlowReplies> {
-        let (first, last, count) = (*self.slow.front()?, *self.slow.back()?, self.slow.len());
+        let first = *self.slow.front()?;
+        let last = *self.slow.back()?;
+        let count = self.slow.len();
         let fast_since = self.queries - last.query;
         let chance_of_slow = (count - 1) as f64 / (last.query - first.query + 1) as f64;
         if (1.0 - chance_of_slow).powi(fast_since as i32) < MIN_CHANCE && fast_since > 1 {

@@ -83,9 +83,11 @@ impl Period<'_> {
         let all = self.list_work(!waits.is_empty());
         let mut left: f64 = all.iter().map(|work| work.seconds).sum();
         let main = all.iter().max_by(|a, b| (a.seconds * a.weight).total_cmp(&(b.seconds * b.weight)));
-        let (mut stalls, mut explained) = (Vec::new(), 0.0);
+        let mut stalls = Vec::new();
+        let mut explained = 0.0;
         for wait in waits {
-            let (waited, is_confirmed) = (wait.seconds(), wait.scope == Scope::Node);
+            let waited = wait.seconds();
+            let is_confirmed = wait.scope == Scope::Node;
             let needed = waited * if waited < INEXACT_WAIT { 0.75 } else { 0.5 };
             let work = main.filter(|_| left >= needed);
             // Several shorter stalls do not prove that a long wait was one. They are counted below, and forks always are.

@@ -124,7 +124,8 @@ impl RecentStalls {
             }
             let before = view.polled_at.minus(Duration::from_secs_f64(age));
             let after = before.minus(Duration::from_secs_f64(entry.seconds));
-            let (label, cause) = (Arc::clone(&member.label), StallCause::Command(name));
+            let label = Arc::clone(&member.label);
+            let cause = StallCause::Command(name);
             let stall = Stall {
                 node: member.id,
                 label,

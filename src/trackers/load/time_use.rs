@@ -74,7 +74,10 @@ fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
 /// The seconds of all commands. Those inside scripts are counted twice by the server. A command that has come with a read of its own
 /// is certainly outside of them.
 fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
-    let (mut scripts, mut script_calls, mut callable, mut callable_calls) = (0.0, 0.0, 0.0, 0.0);
+    let mut scripts = 0.0;
+    let mut script_calls = 0.0;
+    let mut callable = 0.0;
+    let mut callable_calls = 0.0;
     for it in calls {
         if it.name.is_script() {
             (scripts, script_calls) = (scripts + it.seconds, script_calls + it.count);
@@ -88,7 +91,8 @@ fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
 
 /// Divides the busy time that no measured activity explains. `defragmenting` is the share in which defragmentation was active.
 fn divide_rest(time: &mut TimeUse, defragmenting: f64) {
-    let (busy, traffic) = (time.busy, time.traffic);
+    let busy = time.busy;
+    let traffic = time.traffic;
     let rest = (busy.share - time.total()).max(0.0);
     // A thread that gets too little of a processor waits during all activities alike. One that waits for a disk does so between them.
     let on_cpu = busy.cpu.map_or(1.0, |cpu| (cpu / busy.share.max(f64::EPSILON)).min(1.0));

@@ -147,8 +147,11 @@ impl Process {
     fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
         let mut stalls = Vec::new();
         for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
-            let (label, cause, seconds) = (Arc::clone(&member.label), StallCause::Unknown, wait.seconds());
-            let (after, before) = (wait.start, wait.end);
+            let label = Arc::clone(&member.label);
+            let cause = StallCause::Unknown;
+            let seconds = wait.seconds();
+            let after = wait.start;
+            let before = wait.end;
             stalls.push(Stall { node: member.id, label, cause, seconds, after, before, lacked_cpu: false });
         }
         stalls
@@ -185,7 +188,8 @@ impl Process {
             return self.take_unexplained_stalls(member);
         };
         let waits = std::mem::take(&mut self.waits.decided);
-        let (calm, shortest) = (self.calm_use.as_deref(), find_shortest_stall(limits));
+        let calm = self.calm_use.as_deref();
+        let shortest = find_shortest_stall(limits);
         let has_aof = !waits.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
         let period = Period {
             now: &now,
@@ -196,10 +200,12 @@ impl Process {
             shortest,
             shortest_alone: limits.node_response_seconds,
         };
-        let (found, mut stalls) = (period.find_stalls(&waits), Vec::new());
+        let found = period.find_stalls(&waits);
+        let mut stalls = Vec::new();
         let explained = found.iter().filter(|it| it.0 != StallCause::Unknown).map(|it| it.1).sum();
         for (cause, seconds, before) in found {
-            let (label, lacked_cpu) = (Arc::clone(&member.label), period.has_lacked_cpu(&cause, explained));
+            let label = Arc::clone(&member.label);
+            let lacked_cpu = period.has_lacked_cpu(&cause, explained);
             stalls.push(Stall {
                 node: member.id,
                 label,

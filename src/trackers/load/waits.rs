@@ -41,7 +41,8 @@ impl Waits {
         is_owner: bool,
         limits: &Limits,
     ) {
-        let (at, max_response) = (snapshot.queried_at, limits.node_response_seconds);
+        let at = snapshot.queried_at;
+        let max_response = limits.node_response_seconds;
         for wait in snapshot.pings.waits.iter().filter(|wait| wait.scope != Scope::OneConnection) {
             let wait = Wait { start: wait.start.plus(usual), ..*wait };
             if wait.seconds() >= find_shortest_stall(limits)
@@ -65,7 +66,8 @@ impl Waits {
         let mut seconds: f64 =
             self.new.iter().filter(|it| it.scope.has_common_end()).map(Wait::seconds).sum();
         let may_include_clients = seconds == 0.0 && silence.is_some_and(|it| it.was_blind);
-        let (start, end) = (silence.map_or(at, |it| it.first), at.plus(response));
+        let start = silence.map_or(at, |it| it.first);
+        let end = at.plus(response);
         let is_late = (silence.is_some() || waited.as_secs_f64() > max_response)
             && end.seconds_since(start) > max_response;
         if is_late && !self.is_query_measured(snapshot, silence) {

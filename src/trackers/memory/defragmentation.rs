@@ -90,12 +90,15 @@ fn may_defragment(node: Node<'_>) -> bool {
 
 fn summarize(readings: &Readings<Reading>) -> Defragmentation {
     let steps = Vec::from_iter(readings.list_steps());
-    let (mut work, mut is_active) = (DefragmentationWork::default(), false);
-    let (mut observed, mut paused) = (0.0, 0.0);
+    let mut work = DefragmentationWork::default();
+    let mut is_active = false;
+    let mut observed = 0.0;
+    let mut paused = 0.0;
     for (age, (span, now, before)) in steps.into_iter().rev().enumerate() {
         observed += span.seconds;
         paused += if now.has_child { span.seconds } else { 0.0 };
-        let (hits, misses) = (span.count(now.hits, before.hits), span.count(now.misses, before.misses));
+        let hits = span.count(now.hits, before.hits);
+        let misses = span.count(now.misses, before.misses);
         // The time of a pass also grows while it pauses.
         let has_run = !now.has_child && span.count(now.millis, before.millis) > 0;
         if (hits > 0 || misses > 0 || has_run) && work.seconds < WORK_SECONDS {

@@ -26,7 +26,8 @@ impl FullestSlotTracker {
         view: &ClusterView,
         limits: &Limits,
     ) -> (BTreeMap<NodeId, FullestSlot>, BTreeSet<NodeId>) {
-        let (mut slots, mut to_count) = (BTreeMap::new(), BTreeSet::new());
+        let mut slots = BTreeMap::new();
+        let mut to_count = BTreeSet::new();
         self.0.retain(|id, _| view.member(*id).is_some());
         for node in view.replying_nodes().filter(|node| node.member.owns_slots()) {
             let id = node.member.id;

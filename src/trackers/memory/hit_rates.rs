@@ -58,7 +58,8 @@ impl HitRateTracker {
         self.shards.retain(|name, _| shards.contains_key(name));
         let seconds = last.map_or(0.0, |last| view.polled_at.seconds_since(last.polled_at).max(0.0) as f32);
         for (name, members) in shards {
-            let (mut sum, mut primary) = (Counts { seconds, ..Counts::default() }, None::<Node<'_>>);
+            let mut sum = Counts { seconds, ..Counts::default() };
+            let mut primary = None::<Node<'_>>;
             for node in members.iter().filter_map(|member| view.replying_node(member.id)) {
                 let Some(counts) = count_since_last_reply(node, previous) else { continue };
                 sum = sum.plus(counts);

@@ -49,7 +49,8 @@ struct MigrationProgress {
 impl MigrationProgress {
     /// Adds the signs that keys have moved. The last progress is as old as the oldest of them. An unknown sign does not count.
     fn follow_keys(&mut self, view: &ClusterView, open: &OpenMigration) {
-        let (now, has_fewer) = (view.polled_at, has_decreased(self.keys, open.keys_remaining));
+        let now = view.polled_at;
+        let has_fewer = has_decreased(self.keys, open.keys_remaining);
         let mut signs = [has_fewer; 3];
         if open.mechanism == MigrationMechanism::SetSlot {
             let sockets =
@@ -92,7 +93,8 @@ impl MigrationTracker {
             let slot = migration.slots.iter().next();
             let node = if slot.is_some() { migration.source } else { migration.target.or(migration.source) };
             let key = (migration.mechanism, slot, node);
-            let (keys, received) = (migration.keys_remaining, migration.received_bytes);
+            let keys = migration.keys_remaining;
+            let received = migration.received_bytes;
             let new = MigrationProgress {
                 last_seen: view.polled_at,
                 first_seen: view.polled_at,

@@ -201,7 +201,8 @@ impl TransferStep<'_> {
 
     /// Keys that have moved out of slots that were open in both polls.
     fn departed_keys(&self) -> Option<f64> {
-        let (before, now) = (self.count_open_slots(self.previous?)?, self.count_open_slots(self.view)?);
+        let before = self.count_open_slots(self.previous?)?;
+        let now = self.count_open_slots(self.view)?;
         let has_moved = self.open.iter().any(|open| open.progressed_at == Some(self.view.polled_at));
         let fewer =
             now.iter().filter_map(|(slot, keys)| Some(before.get(slot)?.saturating_sub(*keys) as f64));
@@ -289,7 +290,8 @@ impl RunningTransfer {
 
     /// Keys and bytes per second.
     fn rates(&self) -> Option<(f64, f64)> {
-        let (first, last) = (self.samples.front()?, self.samples.back()?);
+        let first = self.samples.front()?;
+        let last = self.samples.back()?;
         let span = last.at.seconds_since(first.at);
         let rates = ((last.keys - first.keys) / span, (last.bytes - first.bytes) / span);
         (span >= MIN_RATE_WINDOW).then_some(rates)

@@ -31,7 +31,8 @@ impl Contents {
         let policy = policy.filter(|policy| Eviction::parse(policy) == Eviction::KeysWithTtl);
         let buffers = node.sum_buffers(&BufferKind::ALL).min(used);
         let size = used as f64 - (used - buffers) as f64 * policy.map_or(0.0, |it| node.evictable_share(it));
-        let (at, keys_without_ttl) = (node.snapshot.queried_at, keys.saturating_sub(expiring));
+        let at = node.snapshot.queried_at;
+        let keys_without_ttl = keys.saturating_sub(expiring);
         Some(Self { at, used, buffers, keys, keys_without_ttl, size })
     }
 }

@@ -155,7 +155,8 @@ impl FullSyncTracker {
             now.buffer_disconnections.zip(before.buffer_disconnections),
         ]
         .map(|pair| pair.map(|(now, before)| span.count(now, before)));
-        let (mut count, buffer_disconnections) = (all.unwrap_or(0), buffer_disconnections.unwrap_or(0));
+        let mut count = all.unwrap_or(0);
+        let buffer_disconnections = buffer_disconnections.unwrap_or(0);
         if let Some((last, refused)) = previous.filter(|last| last.polled_at == before.polled_at).zip(refused)
             && count > refused
             && !view.followers(member.id).any(|replica| self.may_have_synced(view, last, replica))
@@ -165,7 +166,9 @@ impl FullSyncTracker {
         // After a longer silence, they need not be those of the last hour.
         if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
             let expected = self.count_expected(view, member, count);
-            let (seen_at, after, shard) = (view.polled_at, before.polled_at, member.shard.clone());
+            let seen_at = view.polled_at;
+            let after = before.polled_at;
+            let shard = member.shard.clone();
             self.full_syncs.push(FullSyncs { seen_at, after, shard, count, expected, buffer_disconnections });
         }
     }

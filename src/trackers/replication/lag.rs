@@ -44,7 +44,8 @@ impl ReplicationTracker {
             self.clocks.retain(|id, _| view.member(*id).is_some());
         }
         self.progress.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_primary()));
-        let (mut lags, mut details) = (Vec::new(), Vec::new());
+        let mut lags = Vec::new();
+        let mut details = Vec::new();
         self.offsets.values_mut().for_each(|series| series.replica_offset = None);
         for member in &view.members {
             let measured = self.compute_lag(view, member);

@@ -163,32 +163,34 @@ mod tests {
     }
 
     proptest! {
-        /// Writes of any size come after pauses of any length, and every 5 seconds a poll reads the offset.
-        #[test]
-        fn age_is_that_of_the_first_missing_write_to_within_one_poll(
-            writes in proptest::collection::vec((0.01..60.0, 1..1_000_000_u64), 1..20),
-            received in any::<proptest::sample::Index>(),
-        ) {
-            const INTERVAL: f64 = 5.0;
-            let (mut written_at, mut offset) = (0.0, 1000);
-            let mut history = vec![(written_at, offset)];
-            for (pause, bytes) in writes {
-                (written_at, offset) = (written_at + pause, offset + bytes);
-                history.push((written_at, offset));
-            }
-            let offset_after = |seconds| history.iter().rfind(|(at, _)| *at <= seconds).unwrap().1;
-            let polls = (written_at / INTERVAL).ceil() as usize;
-            prop_assume!(polls < MAX_SAMPLES);
-            let times = (0..=polls).map(|poll| poll as f64 * INTERVAL);
-            let track = track(&times.map(|at| (at, offset_after(at))).collect::<Vec<_>>());
+            /// Writes of any size come after pauses of any length, and every 5 seconds a poll reads the offset.
+            #[test]
+            fn age_is_that_of_the_first_missing_write_to_within_one_poll(
+                writes in proptest::collection::vec((0.01..60.0, 1..1_000_000_u64), 1..20),
+                received in any::<proptest::sample::Index>(),
+            ) {
+                const INTERVAL: f64 = 5.0;
+                let mut written_at = 0.0;
+    let mut offset = 1000;
+                let mut history = vec![(written_at, offset)];
+                for (pause, bytes) in writes {
+                    (written_at, offset) = (written_at + pause, offset + bytes);
+                    history.push((written_at, offset));
+                }
+                let offset_after = |seconds| history.iter().rfind(|(at, _)| *at <= seconds).unwrap().1;
+                let polls = (written_at / INTERVAL).ceil() as usize;
+                prop_assume!(polls < MAX_SAMPLES);
+                let times = (0..=polls).map(|poll| poll as f64 * INTERVAL);
+                let track = track(&times.map(|at| (at, offset_after(at))).collect::<Vec<_>>());
 
-            let now = polls as f64 * INTERVAL;
-            let received = received.index(history.len() - 1);
-            let (lost, age) = (offset - history[received].1, now - history[received + 1].0);
-            let reported = lag_seconds(&track, history[received].1, at(now), lost);
-            prop_assert!((reported - age).abs() <= INTERVAL + 1e-3, "{reported} for {age}");
+                let now = polls as f64 * INTERVAL;
+                let received = received.index(history.len() - 1);
+                let lost = offset - history[received].1;
+    let age = now - history[received + 1].0;
+                let reported = lag_seconds(&track, history[received].1, at(now), lost);
+                prop_assert!((reported - age).abs() <= INTERVAL + 1e-3, "{reported} for {age}");
+            }
         }
-    }
 
     #[test]
     fn clears_samples_after_restart_or_change_of_replication_history() {

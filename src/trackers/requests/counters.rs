@@ -55,8 +55,8 @@ impl Counters {
     ) {
         self.drop_outdated_readings(snapshot, reading);
         self.count_since_handover(snapshot, reading, baseline);
-        let (total, last_reply) =
-            (self.requests.successful_total, std::mem::replace(&mut self.replied_at, snapshot.queried_at));
+        let total = self.requests.successful_total;
+        let last_reply = std::mem::replace(&mut self.replied_at, snapshot.queried_at);
         let previous = self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             self.estimate_total(reading, snapshot.queried_at);
@@ -71,7 +71,8 @@ impl Counters {
         let processed = reading.processed.balance_requests_since(previous, span);
         self.step = self.poll_requests.estimate(processed, span.seconds, self.requests.latest.as_deref());
         let (window, first) = self.processed.since_first().unwrap_or((span, &previous));
-        let (spans, others) = ([(previous, span), (*first, window)], self.poll_requests.estimate_others());
+        let spans = [(previous, span), (*first, window)];
+        let others = self.poll_requests.estimate_others();
         self.activity = Some(
             spans.map(|(earlier, span)| reading.processed.measure_activity_since(earlier, span, others)),
         );

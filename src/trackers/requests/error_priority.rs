@@ -55,7 +55,9 @@ impl NodeRates<'_> {
     }
 
     fn rate_errors(&self) -> Option<(ErrorLevel, Failure)> {
-        let (rates, limits, new) = (self.rates, self.limits, &self.new_errors);
+        let rates = self.rates;
+        let limits = self.limits;
+        let new = &self.new_errors;
         let all = rates.sum_own_errors();
         // A command such as SUBSCRIBE may have run only before the first poll.
         let has_worked =
@@ -99,7 +101,8 @@ impl NodeRates<'_> {
     /// Refused logins alone may be those of a forgotten client. Applications are locked out only if something is missing that was
     /// there before: their requests, their logins, their connections, or the requests that now come without a login.
     fn rate_logins(&self, is_lockout: bool) -> Option<ErrorLevel> {
-        let (rates, refused) = (self.rates, self.rates.refused_logins());
+        let rates = self.rates;
+        let refused = self.rates.refused_logins();
         let tolerated = self.is_frequent(refused).then_some(ErrorLevel::Tolerated);
         let Some(usual) = self.usual.filter(|_| self.have_refused_logins_risen()) else { return tolerated };
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;

@@ -59,7 +59,9 @@ impl NodeRates<'_> {
 
     /// Whether most errors are those of commands that are called less than half as often as usual.
     fn do_clients_back_off(&self) -> bool {
-        let (mut usual, mut calls, mut failed) = (0.0, 0.0, 0.0);
+        let mut usual = 0.0;
+        let mut calls = 0.0;
+        let mut failed = 0.0;
         for command in self.new_errors.commands.iter().filter(|command| command.failed > 0.0) {
             let before = self.baseline.commands.get(&*command.name).map_or(0.0, |rate| f64::from(*rate));
             if command.failed + command.successful <= before / 2.0 {

@@ -26,7 +26,8 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
         others.iter().filter(|calls| calls.name.is_callable_in_scripts()).map(|calls| calls.failed).sum();
     let (scripts, requests): (Vec<_>, Vec<_>) = listed.into_iter().partition(|calls| calls.name.is_script());
 
-    let (mut failed_scripts, mut removed) = (0.0, 0.0);
+    let mut failed_scripts = 0.0;
+    let mut removed = 0.0;
     for calls in scripts {
         let kept = if calls.name.starts_with("evalsha") { missing_scripts } else { 0.0 };
         let count = remove_errors(calls, kept, refusals);
@@ -52,8 +53,8 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
 
 /// Removes all but so many failed and rejected calls of a command, and returns how many it has removed.
 fn remove_errors(calls: &mut Calls<'_>, kept_failed: f64, kept_rejected: f64) -> f64 {
-    let (failed, rejected) =
-        ((calls.failed - kept_failed).max(0.0), (calls.rejected - kept_rejected).max(0.0));
+    let failed = (calls.failed - kept_failed).max(0.0);
+    let rejected = (calls.rejected - kept_rejected).max(0.0);
     calls.executed -= failed;
     calls.failed -= failed;
     calls.rejected -= rejected;

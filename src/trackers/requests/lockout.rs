@@ -30,7 +30,8 @@ impl LockoutOnset {
 
     /// Adds a measurement, and returns whether both have happened at the same time.
     pub(super) fn update(&mut self, node: &NodeRates<'_>, now: MonotonicTime) -> bool {
-        let (have_refusals_risen, refused) = (node.have_refused_logins_risen(), node.rates.refused_logins());
+        let have_refusals_risen = node.have_refused_logins_risen();
+        let refused = node.rates.refused_logins();
         if have_refusals_risen {
             self.refused_since.get_or_insert(now);
         }

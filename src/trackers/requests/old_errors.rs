@@ -124,8 +124,8 @@ impl OldErrors {
         now: MonotonicTime,
     ) -> NewErrors {
         let is_needed = |it: &&CommandRates| it.failed > 0.0 || it.failed_calls > 0.0 || it.name.is_script();
-        let (mut commands, mut old_calls) =
-            (Vec::from_iter(rates.commands.iter().filter(is_needed).cloned()), 0.0);
+        let mut commands = Vec::from_iter(rates.commands.iter().filter(is_needed).cloned());
+        let mut old_calls = 0.0;
         for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
             let Some(old) = self.shares.get_mut(&*command.name) else { continue };
             if working.contains_key(&*command.name) && find_share(command) >= ALWAYS {
@@ -142,7 +142,8 @@ impl OldErrors {
             }
         }
         // Each of the three may be too low: old calls may be no failed requests, and some errors belong to no certain command.
-        let (all, certain) = (rates.sum_own_errors(), commands.iter().map(|command| command.failed).sum());
+        let all = rates.sum_own_errors();
+        let certain = commands.iter().map(|command| command.failed).sum();
         let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
         NewErrors { sum, commands }
     }

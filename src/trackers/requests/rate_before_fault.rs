@@ -37,7 +37,8 @@ pub struct RateBeforeFault {
 impl RateBeforeFault {
     /// A rate that was not seen to change.
     pub(super) fn from_steady(rate: f64, measured_at: MonotonicTime) -> Self {
-        let (low, high) = (rate * (1.0 - MARGIN), rate * (1.0 + MARGIN));
+        let low = rate * (1.0 - MARGIN);
+        let high = rate * (1.0 + MARGIN);
         Self { low, likely: rate, high, request_share: 1.0, measured_at }
     }
 }
@@ -111,7 +112,8 @@ impl RecentRequests {
         let (recent, seconds) =
             join_steps(&mut steps, HALF_SECONDS).filter(|(_, seconds)| *seconds >= MIN_SECONDS)?;
         let earlier = join_steps(&mut steps, HALF_SECONDS).map_or(recent, |(rate, _)| rate);
-        let (mut low, mut high) = (recent.min(earlier), recent.max(earlier));
+        let mut low = recent.min(earlier);
+        let mut high = recent.max(earlier);
         let is_changing = has_changed(earlier, recent, seconds);
         let mut likely = if is_changing { recent } else { (recent + earlier) / 2.0 };
         let (last, seconds) = join_steps(&mut self.steps.iter().rev().copied(), MIN_SECONDS)?;
@@ -136,7 +138,8 @@ impl RecentRequests {
 
 /// Takes steps until they last so long. Returns their rate and their seconds; `None` without steps.
 fn join_steps(steps: &mut impl Iterator<Item = Step>, wanted: f64) -> Option<(f64, f64)> {
-    let (mut commands, mut seconds) = (0.0, 0.0);
+    let mut commands = 0.0;
+    let mut seconds = 0.0;
     for step in steps {
         (commands, seconds) = (commands + f64::from(step.commands), seconds + f64::from(step.seconds));
         // Polls start slightly early or late.

@@ -159,7 +159,8 @@ impl Reading {
     pub(super) fn from_member(member: &Member, libraries: u64) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
-        let (mut sent, ping) = (snapshot.executed_commands.iter(), CommandId::Ping.definition().name);
+        let mut sent = snapshot.executed_commands.iter();
+        let ping = CommandId::Ping.definition().name;
         Some(Self {
             processed: Processed {
                 is_primary: member.is_primary(),

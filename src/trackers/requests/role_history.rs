@@ -45,8 +45,8 @@ impl RoleHistory {
         limits: &Limits,
     ) -> Option<RequestErrors> {
         let snapshot = member.snapshot.as_ref()?;
-        let (now, clients) =
-            (snapshot.queried_at, snapshot.unsigned("connected_clients").unwrap_or(0) as f64);
+        let now = snapshot.queried_at;
+        let clients = snapshot.unsigned("connected_clients").unwrap_or(0) as f64;
         let is_learning = self.baseline.add_measurement(rates, now);
         let level = Level::new(rates, clients, outside.elsewhere);
         let mut new_errors = old_errors.find_new_errors(rates, &self.baseline.commands, now);

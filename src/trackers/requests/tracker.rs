@@ -75,12 +75,13 @@ impl RequestTracker {
             (sum.0 + counters.estimate_load(), sum.1 + counters.sum_failed_scripts())
         });
         for (member, signs) in view.members.iter().zip(conditions.signs) {
-            let (counters, role) =
-                (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
+            let counters = self.counters.entry(member.id).or_default();
+            let role = self.roles.entry(member.id).or_default();
             let is_slow = member.owns_slots() && conditions.slow.contains(&member.id);
             let loses_requests =
                 conditions.losing.contains(&member.id) || (is_slow && (signs.is_slow || signs.has_stalled));
-            let (usual, is_impaired) = (role.baseline.usual(), loses_requests || is_slow);
+            let usual = role.baseline.usual();
+            let is_impaired = loses_requests || is_slow;
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
             {
@@ -142,7 +143,8 @@ impl RequestTracker {
     }
 
     fn measure_rates_before_faults(&mut self, view: &ClusterView, conditions: &Conditions<'_>) {
-        let (now, members) = (view.polled_at, view.members.iter().zip(conditions.signs));
+        let now = view.polled_at;
+        let members = view.members.iter().zip(conditions.signs);
         let is_blocked =
             members.clone().any(|(member, signs)| member.owns_slots() && signs.may_block_clients());
         let is_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
@@ -180,10 +182,11 @@ impl RequestTracker {
         self.old_errors.update(view);
         let primaries = view.members.iter().filter(|member| member.is_primary());
         let libraries = primaries.filter_map(Member::count_function_libraries).max().unwrap_or(0);
-        let (mut replied, mut lifetimes) = (Vec::with_capacity(view.members.len()), Lifetimes::default());
+        let mut replied = Vec::with_capacity(view.members.len());
+        let mut lifetimes = Lifetimes::default();
         for member in &view.members {
-            let (counters, role) =
-                (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
+            let counters = self.counters.entry(member.id).or_default();
+            let role = self.roles.entry(member.id).or_default();
             counters.start_poll();
             let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
             replied.push(reply.is_some());
@@ -224,7 +227,8 @@ fn find_onset(
     counters: &Counters,
     conditions: &Conditions<'_>,
 ) -> Option<Onset> {
-    let (requests, pauses) = (&counters.requests, conditions.pauses);
+    let requests = &counters.requests;
+    let pauses = conditions.pauses;
     let is_listed_pause = pauses.paused.contains_key(&member.id) || pauses.to_watch.contains(&member.id);
     if (signs.may_block_clients() && !is_listed_pause) || conditions.awaiting_clients.contains(&member.id) {
         return Some(Onset::Sudden);

@@ -57,7 +57,8 @@ struct Reading {
 impl Reading {
     /// `None` if the server reports its pauses, lacks a field, or is shutting down.
     fn from_member(owner: &Member, at: MonotonicTime) -> Option<Self> {
-        let (snapshot, cluster) = (owner.snapshot_with_info()?, owner.cluster_info()?);
+        let snapshot = owner.snapshot_with_info()?;
+        let cluster = owner.cluster_info()?;
         if snapshot.text("paused_actions").is_some() || snapshot.text("shutdown_in_milliseconds").is_some() {
             return None;
         }
@@ -115,7 +116,8 @@ impl PauseTracker {
 
     /// Adds a view.
     pub(crate) fn update(&mut self, view: &ClusterView) -> WritePauses {
-        let (mut pauses, mut known) = (WritePauses::default(), std::mem::take(&mut self.owners));
+        let mut pauses = WritePauses::default();
+        let mut known = std::mem::take(&mut self.owners);
         for owner in view.owners() {
             let Some(snapshot) = owner.snapshot_with_info() else {
                 self.owners.extend(known.remove_entry(&owner.id));

@@ -180,7 +180,9 @@ impl WatchedProcess {
     }
 
     fn end(&self, view: &ClusterView, member: &Member) -> Restart {
-        let (node, label, last_seen) = (member.id, Arc::clone(&self.label), self.last_seen);
+        let node = member.id;
+        let label = Arc::clone(&self.label);
+        let last_seen = self.last_seen;
         Restart { node, label, new_id: None, seen_at: view.polled_at, last_seen, sign: self.find_sign() }
     }
 

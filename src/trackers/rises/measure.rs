@@ -38,7 +38,8 @@ pub(super) struct Reading {
 impl Reading {
     /// `None` unless the node has replied to INFO and CLUSTER INFO.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
-        let (info, cluster) = (&**snapshot.info.as_ref().ok()?, &snapshot.cluster_info.as_ref().ok()?.lines);
+        let info = &**snapshot.info.as_ref().ok()?;
+        let cluster = &snapshot.cluster_info.as_ref().ok()?.lines;
         let fields = FIELDS.each_ref().map(|field| {
             let lines = if field.name.starts_with("cluster_") { cluster } else { info };
             let parts = field.without.iter().filter_map(|name| lines.unsigned(name));

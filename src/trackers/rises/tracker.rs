@@ -63,7 +63,9 @@ pub struct RiseTracker {
 impl RiseTracker {
     /// Adds a view. `signs` is by index of the member.
     pub(crate) fn update(&mut self, view: &ClusterView, signs: &[ServiceSigns]) {
-        let (now, mut disturbed, mut samples) = (view.polled_at, BTreeSet::new(), Vec::new());
+        let now = view.polled_at;
+        let mut disturbed = BTreeSet::new();
+        let mut samples = Vec::new();
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for (member, signs) in view.members.iter().zip(signs) {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());

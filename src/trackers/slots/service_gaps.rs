@@ -136,7 +136,8 @@ impl GapTracker {
         }
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
-        let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
+        let mut failing = vec![(None, GapReason::NoOwner, &unassigned)];
+        let mut unknown = Vec::new();
         for (owner, signs) in view.members.iter().zip(facts.signs).filter(|(member, _)| member.owns_slots()) {
             match signs.find_gap_reason().or(facts
                 .pauses
@@ -165,7 +166,8 @@ impl GapTracker {
         let serving = view.owners().filter(|owner| !unknown.contains(&owner.id));
         let served = SlotSet::union_of(serving.map(|owner| &owner.slots)).difference(&unassigned);
         self.close_gaps(&served);
-        let (mut counted, known) = (served, SlotSet::union_of(self.open.iter().map(|open| &open.gap.slots)));
+        let mut counted = served;
+        let known = SlotSet::union_of(self.open.iter().map(|open| &open.gap.slots));
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
             counted.insert_all(&slots);
@@ -236,7 +238,8 @@ impl GapTracker {
 impl OpenGap {
     /// Adds whether its slots count as uncovered, and whether the owner or its peers show that it is blocked.
     fn add_evidence(&mut self, view: &ClusterView) {
-        let (gap, now) = (&mut self.gap, view.polled_at);
+        let gap = &mut self.gap;
+        let now = view.polled_at;
         if gap.slots.is_disjoint(&view.coverage.covered) {
             let since = *self.uncovered_since.get_or_insert(now);
             gap.uncovered = gap.uncovered.max(now.duration_since(since));

@@ -33,7 +33,8 @@ impl Dataset {
     /// Adds a poll, and returns the start that it is the first to show. A node that is loading has only a part of its keys.
     pub(super) fn update(&mut self, member: &Member, now: MonotonicTime) -> Option<Start> {
         let snapshot = member.snapshot_with_info().filter(|_| !member.is_loading())?;
-        let (keys, keys_without_ttl) = (member.keys()?, count_keys_without_ttl(snapshot));
+        let keys = member.keys()?;
+        let keys_without_ttl = count_keys_without_ttl(snapshot);
         let process = self.process.get_or_insert_with(|| Process::from_snapshot(snapshot));
         let start = (!process.follow(snapshot)).then(|| Start {
             has_all_keys: self.has_aof && member.has_aof() && !self.is_shortened(member, keys_without_ttl),

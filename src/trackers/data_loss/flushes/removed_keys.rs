@@ -105,7 +105,8 @@ pub(super) struct Removal {
 
 impl Removal {
     pub(super) fn new(before: &Reading, now: &Reading) -> Self {
-        let (keys, left) = (add_up(before.databases.iter()), add_up(now.databases.iter()).all);
+        let keys = add_up(before.databases.iter());
+        let left = add_up(now.databases.iter()).all;
         let is_emptied = |(number, keys): &&(u32, Keys)| is_most_lost(keys.all, now.count_keys_in(*number));
         let emptied = add_up(before.databases.iter().filter(is_emptied));
         let fall = keys.all.saturating_sub(left);

@@ -170,8 +170,10 @@ impl MoveTracker {
     }
 
     fn add_move(&mut self, view: &ClusterView, id: NodeId, slots: SlotSet) {
-        let (holder, now) = (&self.holders[&id], view.polled_at);
-        let (kept, unseen) = (holder.slots.difference(&slots), now.seconds_since(holder.replied_at));
+        let holder = &self.holders[&id];
+        let now = view.polled_at;
+        let kept = holder.slots.difference(&slots);
+        let unseen = now.seconds_since(holder.replied_at);
         let is_back = view.member(id).is_some_and(|old| old.info().is_some());
         // A node without slots may have been its replica.
         let is_without_keys = holder.has_failed
@@ -219,7 +221,8 @@ impl MoveTracker {
         owner: &Member,
         to_count: &mut BTreeSet<NodeId>,
     ) -> Option<()> {
-        let (snapshot, total) = (owner.snapshot.as_ref()?, count_keys(owner)?);
+        let snapshot = owner.snapshot.as_ref()?;
+        let total = count_keys(owner)?;
         if let Ok(count) = &snapshot.full_key_count {
             self.store_count(&count.slots.intersection(&owner.slots), &count.keys_by_slot);
             // Keys may have been written during the count.
@@ -275,7 +278,8 @@ impl MoveTracker {
         to_count: &mut BTreeSet<NodeId>,
     ) -> Option<u64> {
         moved.unchanged_polls += 1;
-        let (mut totals, mut in_first_database) = (KeysByNode::new(), 0u64);
+        let mut totals = KeysByNode::new();
+        let mut in_first_database = 0u64;
         for owner in owners_of(view, &moved.loss.slots) {
             totals.insert(owner.id, count_keys(owner)?);
             in_first_database =

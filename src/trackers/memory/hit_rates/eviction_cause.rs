@@ -26,7 +26,8 @@ pub(super) struct Memory {
 
 impl Memory {
     pub(super) fn from_node(node: Node<'_>) -> Self {
-        let (input, output) = ("client_recent_max_input_buffer", "client_recent_max_output_buffer");
+        let input = "client_recent_max_input_buffer";
+        let output = "client_recent_max_output_buffer";
         Self {
             maxmemory: node.maxmemory(),
             counted: node.counted_memory().unwrap_or(0),

@@ -101,7 +101,8 @@ impl EvictionWatch {
             return;
         }
         if !std::mem::replace(&mut self.is_ongoing, true) {
-            let (node, label) = (primary.member.id, Arc::clone(&primary.member.label));
+            let node = primary.member.id;
+            let label = Arc::clone(&primary.member.label);
             let cause = EvictionCause::Unknown;
             self.recent = Some((MassEviction { node, label, keys: before.keys as u64, share, cause }, now));
         }

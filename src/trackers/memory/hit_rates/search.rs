@@ -51,7 +51,8 @@ impl Comparison {
 
 /// Finds a decrease of the hit rate that has come with evictions, and that lasts. `earlier` is the time before the first step.
 pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bool) -> Option<Comparison> {
-    let (mut recent, mut best) = (Counts::default(), None::<Comparison>);
+    let mut recent = Counts::default();
+    let mut best = None::<Comparison>;
     for (start, step) in steps.iter().enumerate().rev() {
         if recent.covers(MAX_SECONDS) {
             break;
@@ -94,7 +95,8 @@ pub(super) fn measure_dispersion(steps: &[Counts]) -> f64 {
 
 fn compare(earlier: Counts, steps: &[Counts], start: usize, recent: Counts) -> Option<Comparison> {
     let past = sum_past(earlier, &steps[..start], recent.seconds.max(USUAL_SECONDS));
-    let (usual, hit_rate) = (past.hit_rate()?, recent.hit_rate()?);
+    let usual = past.hit_rate()?;
+    let hit_rate = recent.hit_rate()?;
     (usual - hit_rate >= MIN_DECREASE).then(|| Comparison {
         start,
         usual,
@@ -106,7 +108,8 @@ fn compare(earlier: Counts, steps: &[Counts], start: usize, recent: Counts) -> O
 
 /// Whether the hit rate was low for most of the time with reads, and still is.
 fn has_stayed_low(found: &Comparison, steps: &[Counts]) -> bool {
-    let (mut low, mut all) = (0.0, 0.0);
+    let mut low = 0.0;
+    let mut all = 0.0;
     for step in steps.iter().filter(|step| step.reads() > 0.0) {
         low += if found.is_low(*step) { step.seconds } else { 0.0 };
         all += step.seconds;

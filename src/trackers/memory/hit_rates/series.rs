@@ -155,7 +155,8 @@ impl Series {
         self.steps.drain(..usize::from(self.steps.len() > 1));
         let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
         let since = now.minus(std::time::Duration::from_secs(seconds as u64));
-        let (usual, cause) = (found.usual, EvictionCause::Unknown);
+        let usual = found.usual;
+        let cause = EvictionCause::Unknown;
         self.decrease = Some(Decrease { since, usual, hit_rate, lost_keys: None, cause, min_reads });
     }
 

@@ -39,7 +39,8 @@ impl OwnerStalls {
     ) -> Vec<StalledOwner> {
         let watching_since = *self.watching_since.get_or_insert(last.polled_at);
         let elapsed = if view.is_blind() { 0.0 } else { view.polled_at.seconds_since(last.polled_at) };
-        let (earlier, mut all) = (std::mem::take(&mut self.silent), Vec::new());
+        let earlier = std::mem::take(&mut self.silent);
+        let mut all = Vec::new();
         for (owner, load) in view.members.iter().zip(loads).filter(|(member, _)| member.owns_slots()) {
             let silence = earlier.get(&owner.id).copied();
             if owner.info().is_none() {
