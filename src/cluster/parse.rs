@@ -67,7 +67,8 @@ pub fn parse_replies_with_cause(
     cache: &mut ParseCache,
     previous: Option<&NodeSnapshot>,
 ) -> NodeSnapshot {
-    let (target, mut parser) = (&replies.target, Parser { replies, malformed: Vec::new() });
+    let target = &replies.target;
+    let mut parser = Parser { replies, malformed: Vec::new() };
     let info = parser.parse(CommandId::Info, |reply| {
         info::parse_info(reply, |text| cache.info_layouts.parse_info(target, text))
     });
@@ -158,7 +159,8 @@ pub fn add_growing_replies(
         ..first.clone()
     };
     let are_reused = [reuse_table(&mut snapshot, first), reuse(&mut snapshot.bus_links, &first.bus_links)];
-    let (executed, denied) = (parser.list_executed_commands(), list_denied_commands(replies));
+    let executed = parser.list_executed_commands();
+    let denied = list_denied_commands(replies);
     for (command, _) in
         CommandId::GROWING_REPLIES.into_iter().zip(are_reused).filter(|(_, is_reused)| !is_reused)
     {
@@ -216,7 +218,8 @@ fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip(reused) {
         if is_reused {
             let name = command.definition().name;
-            let (executed, denied) = (previous.executed_commands.iter(), previous.denied_commands.iter());
+            let executed = previous.executed_commands.iter();
+            let denied = previous.denied_commands.iter();
             snapshot.executed_commands.extend(executed.filter(|it| it.command == name).cloned());
             snapshot.denied_commands.extend(denied.filter(|it| it.command == name).cloned());
         }

@@ -180,7 +180,8 @@ impl ClientFailures {
 
     /// Whether a `later` poll proves that the silent owners have served nobody.
     pub fn was_blocked(&self, later: &Self) -> bool {
-        let (silent, blocked) = (self.silent_shards.0, later.blocked.0);
+        let silent = self.silent_shards.0;
+        let blocked = later.blocked.0;
         silent & blocked != 0 && silent & !(blocked | later.silent_shards.0) == 0
     }
 

@@ -55,7 +55,8 @@ impl ClockOffset {
     #[must_use]
     pub fn intersect(self, newer: Self) -> Self {
         let older = self.with_drift(newer.measured_at);
-        let (low, high) = (newer.low.max(older.low), newer.high.min(older.high));
+        let low = newer.low.max(older.low);
+        let high = newer.high.min(older.high);
         if low <= high { Self { low, high, measured_at: newer.measured_at } } else { newer }
     }
 
@@ -113,7 +114,8 @@ mod tests {
     fn intersects_ranges_of_two_replies_in_one_exchange() {
         // One reply was written at the beginning of the exchange, the other at its end.
         let exchange = |server| ClockReading { server, sent: at(0), received: at(SECOND) };
-        let (first, last) = (exchange(server(AHEAD + 1000)), exchange(server(AHEAD + SECOND - 1000)));
+        let first = exchange(server(AHEAD + 1000));
+        let last = exchange(server(AHEAD + SECOND - 1000));
         let (low, high) = ClockOffset::from_reading(&first)
             .intersect(ClockOffset::from_reading(&last))
             .bounds(WallClock::default());

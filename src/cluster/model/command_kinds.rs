@@ -186,7 +186,8 @@ mod tests {
     fn subcommands_have_the_kind_of_their_command_unless_they_are_listed() {
         let kinds =
             ["client|setinfo", "cluster|nodes", "cluster|slots", "script|load", "json.get", "fcall", "hello"];
-        let (overhead, request) = (CommandKind::Overhead, CommandKind::Request);
+        let overhead = CommandKind::Overhead;
+        let request = CommandKind::Request;
         assert_eq!(
             kinds.map(|name| CommandName::new(name).kind()),
             [overhead, overhead, request, request, request, CommandKind::Script, CommandKind::Login]

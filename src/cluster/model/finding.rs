@@ -53,7 +53,9 @@ impl CheckState {
 
     /// Combines the results of several nodes: firing if there is any finding, unknown if no node could be evaluated.
     pub fn combine(states: impl IntoIterator<Item = Self>) -> Self {
-        let (mut findings, mut without_result, mut is_any_clear) = (Vec::new(), None, false);
+        let mut findings = Vec::new();
+        let mut without_result = None;
+        let mut is_any_clear = false;
         for state in states {
             match state {
                 Self::Clear => is_any_clear = true,

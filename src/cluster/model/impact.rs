@@ -103,7 +103,8 @@ impl fmt::Display for Impact {
         let Some(commands) = self.commands else {
             return write!(f, "Commands on {slots} of the slots {effect}");
         };
-        let (share, rate) = (format_percent(commands.ratio), commands.per_second);
+        let share = format_percent(commands.ratio);
+        let rate = commands.per_second;
         if self.effect == Effect::CommandsFail && self.slots_ratio <= 0.0 {
             write!(f, "{share} of commands fail ({rate:.1}/s)")
         } else if self.effect == Effect::CommandsFail && self.slots_ratio >= 1.0 {

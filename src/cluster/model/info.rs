@@ -56,7 +56,8 @@ impl Info {
     }
 
     fn from_values(values: Values, layout: Arc<InfoLayout>) -> Self {
-        let (ends, values) = (values.ends.into_boxed_slice(), values.text.into_boxed_str());
+        let ends = values.ends.into_boxed_slice();
+        let values = values.text.into_boxed_str();
         let info = Self { values, ends, layout, run_id: None, uptime: None, commands: None };
         Self {
             run_id: info.text("run_id").map(Arc::from),
@@ -217,8 +218,8 @@ mod tests {
             first.replace("master", "ü€😀"),
         ];
         for text in same {
-            let (parsed, with_layout) =
-                (Info::parse(&text), Info::parse_with_layout(&layout, &text).unwrap());
+            let parsed = Info::parse(&text);
+            let with_layout = Info::parse_with_layout(&layout, &text).unwrap();
             assert!(with_layout.iter().eq(parsed.iter()), "{text:?}");
             assert_eq!(with_layout, parsed, "{text:?}");
             assert_eq!(with_layout.text("last"), Some("a:b"));

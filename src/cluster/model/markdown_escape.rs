@@ -2,7 +2,8 @@
 
 /// Puts a backslash before each mark. An underscore within a word is no markup, and stays as it is.
 pub fn escape_markdown(word: &str) -> String {
-    let (chars, mut escaped) = (Vec::from_iter(word.chars()), String::new());
+    let chars = Vec::from_iter(word.chars());
+    let mut escaped = String::new();
     for (index, c) in chars.iter().enumerate() {
         let is_inside = index > 0
             && chars[index - 1].is_alphanumeric()

@@ -104,7 +104,8 @@ impl SlotSet {
         if first > last {
             return;
         }
-        let (low, high) = (first as usize / 64, last as usize / 64);
+        let low = first as usize / 64;
+        let high = last as usize / 64;
         let bits = Arc::make_mut(&mut self.0);
         for index in low..=high {
             let from = if index == low { first % 64 } else { 0 };
@@ -242,7 +243,8 @@ impl SlotSet {
             let mut bit = word.trailing_zeros();
             while bit < 64 {
                 let end = bit + (word >> bit).trailing_ones();
-                let (first, last) = (base + bit as u16, base + end as u16 - 1);
+                let first = base + bit as u16;
+                let last = base + end as u16 - 1;
                 match ranges.last_mut() {
                     Some((_, before)) if *before + 1 == first => *before = last,
                     _ => ranges.push((first, last)),

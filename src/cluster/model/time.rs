@@ -85,7 +85,9 @@ impl WallTime {
     pub fn to_rfc3339(self) -> String {
         let seconds = self.0 / 1_000_000;
         let (year, month, day) = date_from_days(seconds / 86_400);
-        let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
+        let hour = seconds / 3600 % 24;
+        let minute = seconds / 60 % 60;
+        let second = seconds % 60;
         let millisecond = self.0 / 1000 % 1000;
         format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{millisecond:03}Z")
     }
@@ -150,7 +152,8 @@ fn date_from_days(days: u64) -> (u64, u64, u64) {
     const CYCLE: u64 = 146_097;
     const MARCH_OF_YEAR_0: u64 = 719_468;
     let days = days + MARCH_OF_YEAR_0;
-    let (cycle, day) = (days / CYCLE, days % CYCLE);
+    let cycle = days / CYCLE;
+    let day = days % CYCLE;
     // One day less for each leap day before it makes all years 365 days long. Every 4th year has a leap day, but not
     // every 100th, but every 400th.
     let year = (day - day / 1460 + day / 36_524 - day / (CYCLE - 1)) / 365;
@@ -184,7 +187,8 @@ mod tests {
 
     #[test]
     fn converts_to_the_wall_clock_and_back() {
-        let (hour, time) = (3_600_000_000, MonotonicTime(1_795_369_889_448_000));
+        let hour = 3_600_000_000;
+        let time = MonotonicTime(1_795_369_889_448_000);
         for (ahead, expected) in [(0, "17:51:29"), (hour, "18:51:29"), (-hour, "16:51:29")] {
             let wall = WallClock::ahead_by(ahead);
             assert!(wall.to_wall_time(time).to_rfc3339().contains(expected), "{ahead}");
@@ -197,7 +201,9 @@ mod tests {
     /// Compares two cycles of 400 years with counting day by day.
     #[test]
     fn converts_each_day_of_the_calendar() {
-        let (mut year, mut month, mut day) = (1970, 1, 1);
+        let mut year = 1970;
+        let mut month = 1;
+        let mut day = 1;
         for days in 0..2 * 146_097 {
             assert_eq!(date_from_days(days), (year, month, day), "day {days}");
             let leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);

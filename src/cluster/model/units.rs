@@ -40,7 +40,9 @@ pub const NO_DURATION: &str = "not a duration: wanted numbers with units, such a
 
 /// Parses a duration as Prometheus writes it: `5s`, `1m30s`, `500ms`; each unit at most once, the longest first.
 pub fn parse_duration(text: &str) -> Option<Duration> {
-    let (mut rest, mut millis, mut units) = (text, 0_u64, DURATION_UNITS.iter());
+    let mut rest = text;
+    let mut millis = 0_u64;
+    let mut units = DURATION_UNITS.iter();
     while !rest.is_empty() {
         let (number, tail) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
         let (unit, tail) = tail.split_at(tail.find(|c: char| c.is_ascii_digit()).unwrap_or(tail.len()));
@@ -235,7 +237,8 @@ pub fn hold<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Duration>, D::E
 
 /// Formats a duration as the configuration takes it: `0s`, `50ms`, `1m30s`, `24h`, `14d`.
 pub fn format_duration(duration: Duration) -> String {
-    let (mut rest, mut text) = (duration.as_millis() as u64, String::new());
+    let mut rest = duration.as_millis() as u64;
+    let mut text = String::new();
     let longest = if rest > 86_400_000 { "d" } else { "h" };
     for (unit, scale) in DURATION_UNITS.iter().skip_while(|(unit, _)| *unit != longest) {
         if rest >= *scale {

@@ -169,7 +169,9 @@ mod tests {
     #[test]
     fn stores_equal_values_once() {
         let mut shared = Interner::default();
-        let (a, b, c) = (shared.intern("x"), shared.intern("x"), shared.intern("y"));
+        let a = shared.intern("x");
+        let b = shared.intern("x");
+        let c = shared.intern("y");
         assert!(Arc::ptr_eq(&a, &b) && *c == "y");
         drop(c);
         shared.remove_unused();

@@ -45,9 +45,14 @@ impl<'a> NodeLine<'a> {
     fn split(line: &'a [u8]) -> Option<Self> {
         let ends = find_spaces(line);
         let column = |number| find_column(line, &ends, number);
-        let (id, address, flags) = (column(0)?, column(1)?, column(2)?);
+        let id = column(0)?;
+        let address = column(1)?;
+        let flags = column(2)?;
         let primary = column(3).unwrap_or_default();
-        let (_ping, pong, epoch, link) = (column(4)?, column(5)?, column(6)?, column(7)?);
+        let _ping = column(4)?;
+        let pong = column(5)?;
+        let epoch = column(6)?;
+        let link = column(7)?;
         let head = &line[..ends[3]];
         let (myself, flags) = match flags.strip_prefix(MYSELF) {
             Some(others) => (true, others.strip_prefix(b",").unwrap_or(others)),
@@ -145,7 +150,8 @@ pub(super) fn parse_cluster_nodes(
     let text = reply.bytes().ok_or_else(|| ParseError::new("a bulk reply", "CLUSTER NODES"))?;
     let mut fingerprint = 0u64;
     let mut own = None;
-    let (mut disconnected_peers, mut last_pongs) = (Vec::new(), Vec::new());
+    let mut disconnected_peers = Vec::new();
+    let mut last_pongs = Vec::new();
     let mut receives_pongs = None;
     for (number, line) in split_lines(text) {
         let line = split_columns(number, line)?;

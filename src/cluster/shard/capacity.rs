@@ -117,7 +117,8 @@ pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
 
 fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
     let [own, usual] = [replica, primary].map(|node| view.replying_node(node.id)?.count_connections());
-    let (limit, usual) = (own?.limit, usual?);
+    let limit = own?.limit;
+    let usual = usual?;
     (limit <= usual.in_use && limit < usual.limit).then(|| {
         format!(
             "{replica} accepts {}, and {primary} has {}.",
@@ -128,10 +129,8 @@ fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Memb
 }
 
 fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
-    let (own, usual) = (
-        MemoryUse::from_member(view, replica)?,
-        primary.and_then(|primary| MemoryUse::from_member(view, primary)),
-    );
+    let own = MemoryUse::from_member(view, replica)?;
+    let usual = primary.and_then(|primary| MemoryUse::from_member(view, primary));
     let as_usual = MemoryUse { eviction: usual.unwrap_or(own).eviction, ..own };
     let has_other_policy = own.is_full()
         && (own.can_evict(), own.refuses_when_full()) != (as_usual.can_evict(), as_usual.refuses_when_full());

@@ -142,7 +142,8 @@ fn stale_data_reason(view: &ClusterView, replica: &Member, link: &PrimaryLink) -
     let timeout = setting("cluster-node-timeout").map_or_else(|| view.node_timeout(), |millis| millis / 1e3);
     let allowed = timeout * factor + ping_period;
     (factor > 0.0 && age - timeout > allowed).then(|| {
-        let (age, limit) = (format_seconds(age), format_seconds(allowed + timeout));
+        let age = format_seconds(age);
+        let limit = format_seconds(allowed + timeout);
         format!("its data is {age} old, and validity factor {factor} allows {limit}")
     })
 }

@@ -44,7 +44,8 @@ pub fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &str) -> 
 }
 
 fn find_lack_of_memory(view: &ClusterView, node: &Member, name: &str, value: &str) -> Option<String> {
-    let (info, now) = (node.info()?, MemoryUse::from_member(view, node)?);
+    let info = node.info()?;
+    let now = MemoryUse::from_member(view, node)?;
     let then = match name {
         "maxmemory" => MemoryUse { limit: Some(parse_size(value)?).filter(|limit| *limit > 0), ..now },
         _ => MemoryUse { eviction: Eviction::parse(value), ..now },

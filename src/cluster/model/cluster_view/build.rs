@@ -64,7 +64,8 @@ fn fill_view(
 ) -> ClusterView {
     let membership = decide_membership(&snapshots, seeds, previous);
     let previous = previous.filter(|_| !membership.is_other_cluster && !membership.is_dissolved);
-    let (all_snapshots, mut snapshots) = (snapshots.clone(), snapshots);
+    let all_snapshots = snapshots.clone();
+    let mut snapshots = snapshots;
     snapshots.retain(|snapshot| snapshot.id().is_none_or(|id| membership.ids.contains(&id)));
     let duplicates = remove_duplicates(translator, &mut snapshots, previous);
     view.facts = determine_facts(service, &snapshots, previous);
@@ -325,7 +326,8 @@ fn remove_duplicates(
         let is_new = before.is_some_and(|before| is_other_process(before, snapshot));
         (!has_replied_at_own_address(translator, snapshot), is_new)
     });
-    let (mut first, mut duplicates) = (BTreeMap::new(), BTreeMap::new());
+    let mut first = BTreeMap::new();
+    let mut duplicates = BTreeMap::new();
     snapshots.retain(|snapshot| {
         let Some(id) = snapshot.id() else { return true };
         let known = first.entry(id).or_insert_with(|| Arc::clone(snapshot));

@@ -128,7 +128,9 @@ impl ClusterView {
     /// Adds the name to the first mention of each node in a text. It joins a remark that follows: `10.0.0.1:6379 (redis-0, epoch 7)`.
     #[doc(hidden)]
     pub fn add_host_names(&self, text: &str) -> String {
-        let (mut named, mut done, mut rest) = (String::new(), Vec::new(), text);
+        let mut named = String::new();
+        let mut done = Vec::new();
+        let mut rest = text;
         while let Some(word) = rest.split_inclusive(' ').next() {
             let start = word.trim_end_matches([' ', '.', ',', ':', ';', ')', '}', '\n']);
             let member = self

@@ -105,7 +105,8 @@ pub(super) fn decide_membership(
     let addresses = seeds.into_iter().flat_map(|seeds| &seeds.addresses);
     let by_target: BTreeMap<&Target, &SeedAddress> = addresses.map(|seed| (&seed.target, seed)).collect();
     let sources = snapshots.iter().filter_map(|snapshot| {
-        let (target, reply) = (&snapshot.target, snapshot.cluster_nodes.as_ref().ok()?);
+        let target = &snapshot.target;
+        let reply = snapshot.cluster_nodes.as_ref().ok()?;
         Some(ReplyingNode {
             target,
             id: reply.myself,
@@ -274,7 +275,8 @@ pub fn is_same_cluster(
     one: impl Iterator<Item = NodeId> + Clone,
     other: impl Iterator<Item = NodeId> + Clone,
 ) -> bool {
-    let (size, other_size) = (one.clone().count(), other.clone().count());
+    let size = one.clone().count();
+    let other_size = other.clone().count();
     let shared = size - difference(one, other).len();
     shared * 2 > size.min(other_size)
 }

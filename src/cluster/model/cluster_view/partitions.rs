@@ -9,7 +9,8 @@ use super::ClusterView;
 /// Groups the members that replied with a node table: members that report each other as healthy are in one group.
 /// Largest group first, each ascending. A member that is missing in the tables of all others is a group of its own.
 pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
-    let (members, tables) = (&view.members, &view.node_tables);
+    let members = &view.members;
+    let tables = &view.node_tables;
     let is_healthy = |table, member| view.find_row(table, member).is_some_and(|row| !row.is_flagged());
     let mut sets = DisjointSets((0..members.len()).collect());
     for (one, table) in tables.iter().enumerate() {
@@ -49,7 +50,8 @@ impl DisjointSets {
     }
 
     fn join(&mut self, a: usize, b: usize) {
-        let (a, b) = (self.find_lowest(a), self.find_lowest(b));
+        let a = self.find_lowest(a);
+        let b = self.find_lowest(b);
         self.0[a.max(b)] = a.min(b);
     }
 

@@ -9,7 +9,8 @@ use crate::model::node_snapshot::NodeSnapshot;
 /// pause, the exporter has seen that the reply was still missing.
 pub fn measure_response(view: &ClusterView, snapshot: &NodeSnapshot) -> Option<Duration> {
     let time = snapshot.response_time?;
-    let (sent, received) = (snapshot.queried_at, snapshot.queried_at.plus(time));
+    let sent = snapshot.queried_at;
+    let received = snapshot.queried_at.plus(time);
     let pauses = view.own_pauses.iter().filter(|it| it.contains(&sent) || it.end >= received);
     let paused = pauses.map(|pause| pause.end.min(received).duration_since(pause.start.max(sent)));
     Some(time.saturating_sub(paused.sum()))

@@ -61,7 +61,8 @@ impl Coverage {
         if view.node_tables.is_empty() && view.members.is_empty() {
             return Self::unknown();
         }
-        let (mut coverage, mut claimed) = (Self::default(), SlotSet::new());
+        let mut coverage = Self::default();
+        let mut claimed = SlotSet::new();
         for claim in view.members.iter().filter_map(Member::claimed_slots) {
             if !claimed.is_disjoint(claim) {
                 coverage.conflicting = coverage.conflicting.union(&claimed.intersection(claim));
@@ -107,7 +108,8 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
         return SlotSet::new();
     }
     let claimed = SlotSet::union_of(view.primaries().map(|primary| &primary.slots));
-    let (mut unassigned, mut all_reports) = (Vec::new(), 0);
+    let mut unassigned = Vec::new();
+    let mut all_reports = 0;
     // Many tables differ only in their flags, and have the same slot map.
     for tables in group_by(&view.node_tables, |reported| reported.table.slot_map_hash).values() {
         let assigned = SlotSet::union_of(tables[0].table.rows.iter().map(|row| &row.slots));

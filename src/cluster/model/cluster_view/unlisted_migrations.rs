@@ -16,7 +16,8 @@ impl ClusterView {
     /// not reply can be one of them, if it is the only such primary.
     pub(super) fn unlisted_migrations(&self, listed: &[OpenMigration]) -> Vec<OpenMigration> {
         let listed = listed.iter().flat_map(|open| [open.source, open.target]).flatten().collect_vec();
-        let (mut sources, mut targets) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
+        let mut targets = Vec::new();
         for member in self.primaries().filter(|member| !listed.contains(&member.id)) {
             match member.snapshot.as_deref().and_then(find_side) {
                 Some(MigrationSide::Source) => sources.push(member.id),

@@ -117,7 +117,8 @@ impl Restart {
             Some(limit) => format!(" Its maxmemory was {}.", format_bytes(limit)),
             None => String::new(),
         };
-        let (age, memory) = (age.unwrap_or_default(), format_bytes(memory));
+        let age = age.unwrap_or_default();
+        let memory = format_bytes(memory);
         format!(" When last seen{age}, the process used {memory} of memory{sign}.{limit}")
     }
 

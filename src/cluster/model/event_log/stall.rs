@@ -112,7 +112,8 @@ impl Stall {
     /// A sentence without its full stop: `KEYS blocked 10.0.0.1:6379 for 10 s`.
     pub fn describe(&self) -> String {
         let format = if self.seconds < 1.95 { format_short_time } else { format_seconds };
-        let (node, time) = (&self.label, format(self.seconds));
+        let node = &self.label;
+        let time = format(self.seconds);
         match &self.cause {
             StallCause::Unknown => format!("{node} was blocked for {time}, and no command explains that"),
             cause if self.lacked_cpu => format!("{} took {time} on {node}, {LACK_OF_CPU}", cause.describe()),

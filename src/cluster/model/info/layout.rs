@@ -55,8 +55,10 @@ pub(super) struct Key {
 
 impl InfoLayout {
     pub(super) fn parse(text: &str) -> (Self, Values) {
-        let (mut pieces, mut keys) = (String::with_capacity(text.len()), Vec::new());
-        let (mut values, mut copied) = (Values::default(), 0);
+        let mut pieces = String::with_capacity(text.len());
+        let mut keys = Vec::new();
+        let mut values = Values::default();
+        let mut copied = 0;
         for line in split_lines(text) {
             let piece = pieces.len();
             pieces.push_str(text.get(copied..line.value.start).unwrap_or_default());
@@ -72,7 +74,8 @@ impl InfoLayout {
 
     fn new(text: Box<str>, keys: Box<[Key]>) -> Self {
         let sections = text.lines().filter_map(|line| line.strip_prefix("# ")).map(Box::from).collect();
-        let (lines, hasher) = (HashTable::new(), RandomState::default());
+        let lines = HashTable::new();
+        let hasher = RandomState::default();
         let mut layout = Self { text, keys, lines, hasher, initials: OnceLock::new(), sections };
         let mut lines = HashTable::with_capacity(layout.keys.len());
         for line in 0..layout.keys.len() as u32 {
@@ -117,7 +120,8 @@ impl InfoLayout {
 
     /// Extracts the values from a text of this layout; `None` if the text has another layout.
     pub(super) fn extract_values(&self, text: &str) -> Option<Values> {
-        let (mut rest, pieces) = (text.as_bytes(), self.text.as_bytes());
+        let mut rest = text.as_bytes();
+        let pieces = self.text.as_bytes();
         let mut values = Vec::with_capacity(text.len().checked_sub(self.text.len())? + WORD);
         let mut ends = Vec::with_capacity(self.keys.len());
         for key in &self.keys {

@@ -31,7 +31,8 @@ pub struct CallCounts([u64; 4]);
 impl CallCounts {
     /// Parses `calls=1,usec=2,…`. It reads bytes, because a poll can have 60 such lines for each node.
     fn parse(line: &str) -> Self {
-        let (mut counts, mut rest) = ([MISSING; 4], line.as_bytes());
+        let mut counts = [MISSING; 4];
+        let mut rest = line.as_bytes();
         while !rest.is_empty() {
             let mut fields =
                 [&b"calls="[..], b"usec=", b"rejected_calls=", b"failed_calls="].into_iter().enumerate();

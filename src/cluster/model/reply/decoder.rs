@@ -197,7 +197,8 @@ mod tests {
 
     /// Decodes bytes that arrive in pieces of this length.
     fn decode(bytes: &[u8], piece: usize, memory_limit: usize) -> Result<Vec<Reply>, DecodeError> {
-        let (mut decoder, mut replies) = (ReplyDecoder::new(memory_limit), Vec::new());
+        let mut decoder = ReplyDecoder::new(memory_limit);
+        let mut replies = Vec::new();
         for mut piece in bytes.chunks(piece) {
             while let Some(reply) = decoder.decode(&mut piece)? {
                 replies.push(reply);

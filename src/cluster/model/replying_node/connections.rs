@@ -29,7 +29,8 @@ impl Node<'_> {
 
     /// Counts the connections of the node; `None` if it does not report them.
     pub fn count_connections(&self) -> Option<Connections> {
-        let (clients, maxclients) = (self.unsigned("connected_clients")?, self.maxclients()?);
+        let clients = self.unsigned("connected_clients")?;
+        let maxclients = self.maxclients()?;
         let reserved = self.snapshot.unsigned_setting("maxclients-reserved").filter(|reserved| *reserved > 0);
         let with_priority = reserved.and_then(|_| self.unsigned("connected_priority_clients"));
         let clients = clients.saturating_sub(with_priority.unwrap_or(0));

@@ -47,7 +47,8 @@ fn new_table_shares_memory_of_unchanged_rows() {
     };
     let mut parse =
         |text: String| parse_cluster_nodes(&Reply::Bulk(text.into()), AT, &mut tables).unwrap().table;
-    let (one, other) = (parse(text(3, 8)), parse(text(4, 9)));
+    let one = parse(text(3, 8));
+    let other = parse(text(4, 9));
     assert_eq!([one.rows[0].config_epoch, other.rows[0].config_epoch], [3, 4]);
     assert!(one.rows[0].slots.is_shared_with(&other.rows[0].slots));
     assert_eq!([&one.rows[1].slots, &other.rows[1].slots].map(ToString::to_string), ["6-8", "6-9"]);
