@@ -58,6 +58,7 @@ impl CounterRateTracker {
         if self.counters.len() > view.members.len() {
             self.counters.retain(|id, _| view.member(*id).is_some());
         }
+
         let were_reset = std::mem::take(&mut self.reset_nodes);
         let rates = view.members.iter().map(|member| {
             let snapshot = member.snapshot_with_info()?;
@@ -65,12 +66,14 @@ impl CounterRateTracker {
             let counts = Counts::from_snapshot(snapshot);
             let bus = BusCounts::from_snapshot(snapshot);
             let step = readings.add(snapshot, snapshot.queried_at, (counts, bus), WINDOW);
+
             let window = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW);
             if window.is_none()
                 && step.is_some_and(|(span, _)| span.was_reset || were_reset.contains(&member.id))
             {
                 self.reset_nodes.insert(member.id);
             }
+
             let (span, (first, first_bus)) = window?;
             let rates = CounterRates::from_fn(|counter| {
                 let (now, before) = counts.get(counter).zip(first.get(counter))?;

@@ -166,6 +166,7 @@ impl Trackers {
             let host_names = std::mem::take(&mut self.host_names);
             *self = Self { topology, host_names, ..Self::default() };
         }
+
         let last = previous.view.as_deref();
         let replied_at = view.has_reply().then_some(view.polled_at);
         self.observed_since = self.observed_since.or(replied_at);
@@ -181,6 +182,7 @@ impl Trackers {
         if let Some(last) = last_with_slots {
             self.forgotten_nodes.update(view, last);
         }
+
         let new_restarts = self.restarts.update(view, interval);
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
@@ -216,6 +218,7 @@ impl Trackers {
             self.gaps.update(view, last, &facts, interval, limits);
         }
         self.gaps.add_restarts(view, &new_restarts, interval);
+
         let conditions = Conditions {
             signs: &signs,
             losing: service_signs::find_losing_owners(
@@ -234,6 +237,7 @@ impl Trackers {
             idle_migration_ends: list_idle_ends(&migrations, view),
             awaiting_clients: self.traffic.list_possibly_unfound_primaries(view.polled_at, limits),
         };
+
         let requests = self.requests.update(view, changes, &conditions, limits);
         self.healthy_rates.update(view, &requests);
         let failover_traffic = self.traffic.update(view, changes, &topology.failovers, &requests, limits);

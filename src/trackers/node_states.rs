@@ -147,6 +147,7 @@ impl NodeStateTracker {
             node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
             node.has_old_address = update_own_address(&mut node.own_address, member);
             node.memory.update(member, view.polled_at);
+
             if let Some(replying) = view.replying_node(member.id) {
                 node.growth.update(replying);
             }
@@ -159,6 +160,7 @@ impl NodeStateTracker {
                 node.update_settings(member, outages, view.polled_at);
             }
         }
+
         self.update_directions(view, resolved_names);
         self.list_states(view)
     }
@@ -168,6 +170,7 @@ impl NodeStateTracker {
         if self.nodes.values().all(|node| node.directions_followed_at.is_some()) {
             return;
         }
+
         let mut named = view.named_endpoints();
         let all_named = named.len();
         named.retain(|(_, name)| resolved_names.get(*name) == Some(&true));
@@ -175,6 +178,7 @@ impl NodeStateTracker {
         if named.len() == all_named && view.snapshots().any(|node| node.settings.is_ok()) {
             followed = view.ids().collect();
         }
+
         for id in followed {
             self.nodes.entry(id).or_default().directions_followed_at.get_or_insert(view.polled_at);
         }
@@ -194,16 +198,19 @@ impl NodeStateTracker {
                 states.persistence_seen_at.insert(*id, at);
             }
             states.directions_followed_at.extend(node.directions_followed_at.map(|at| (*id, at)));
+
             let last_writes =
                 node.last_writes.as_ref().filter(|_| view.member(*id).is_some_and(|it| !it.is_up()));
             states.replicated.extend(last_writes.and_then(LastWrites::judge).map(|it| (*id, it)));
             states.work_before_silence.extend(node.work.before_silence.clone().map(|work| (*id, work)));
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
+
             let zone = node.zone.as_ref().filter(|_| view.member(*id).is_some_and(|it| it.info().is_none()));
             states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
             states.memory_before_growth.extend(node.growth.before.map(|(before, _)| (*id, before)));
             states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
             states.with_old_address.extend(node.has_old_address.then_some(*id));
+
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));
                 states.changed_settings.extend(change);
@@ -251,6 +258,7 @@ impl NodeState {
                 self.settings.insert(row.setting.to_owned(), first);
                 continue;
             };
+
             if (row.is_needed)(outages, member, &known.value) {
                 known.needed_at = Some(now);
             }

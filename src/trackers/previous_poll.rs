@@ -24,6 +24,7 @@ impl LastReplies {
         silent.retain(|_, (reply, is_only_miss)| {
             *is_only_miss || last.polled_at.seconds_since(reply.queried_at) <= RATE_WINDOW
         });
+
         let mut snapshots = Vec::with_capacity(view.members.len());
         for member in &view.members {
             let in_last_poll = last
@@ -32,6 +33,7 @@ impl LastReplies {
                 .filter(|before| before.info.is_ok());
             let has_replied = in_last_poll.is_some();
             let before = in_last_poll.or_else(|| Some(silent.remove(&member.id)?.0));
+
             let Some(now) = member.snapshot_with_info() else {
                 self.0.extend(before.map(|before| (member.id, (before, has_replied))));
                 snapshots.push(None);

@@ -39,9 +39,11 @@ impl RestartTracker {
         for member in &view.members {
             new.extend(self.follow_member(view, member));
         }
+
         if !view.members.is_empty() {
             self.processes.retain(|id, _| view.member(*id).is_some());
         }
+
         let is_old = |restart: &Restart| view.polled_at.seconds_since(restart.seen_at) >= MAX_RESTART_AGE;
         if !new.is_empty() || self.all.first().is_some_and(is_old) {
             let all = Arc::make_mut(&mut self.all);
@@ -66,6 +68,7 @@ impl RestartTracker {
             self.processes.get_mut(&member.id)?.add_silence(view, member);
             return None;
         };
+
         let known = self.processes.get_mut(&member.id);
         let restart = match known {
             Some(process) if process.has_sent(snapshot) => {

@@ -28,6 +28,7 @@ impl Trackers {
             self.gaps.forget_open_gaps();
             self.requests.forget_levels();
         }
+
         if absence > MAX_COMPARED_ABSENCE {
             self.key_histories.clear();
             self.data_loss.forget_keys();

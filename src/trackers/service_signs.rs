@@ -17,11 +17,13 @@ pub(super) fn complete_signs(
 ) -> Vec<ServiceSigns> {
     let dead_ends = view.find_dead_ends().into_iter().flat_map(|dead_end| dead_end.owners);
     let dead_ends = BTreeSet::from_iter(dead_ends.map(|owner| owner.id));
+
     let mut all = view.signs.clone();
     for (member, signs, load) in itertools::izip!(&view.members, &mut all, loads) {
         if !member.owns_slots() {
             continue;
         }
+
         signs.has_stalled = load.new_stalls.iter().any(|stall| stall.seconds > max_response);
         signs.is_paused |= pauses.paused.contains_key(&member.id);
         signs.turns_clients_away = dead_ends.contains(&member.id)

@@ -32,6 +32,7 @@ impl HostNameTracker {
     pub fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
         self.names.retain(|id, _| view.members.is_empty() || can_have_name(view, *id));
         let mut found = std::mem::take(&mut self.found);
+
         // The nodes that reply come first: their names tell which others are credible.
         for member in view.members.iter().sorted_by_key(|member| !member.is_up()) {
             if let Some(announced) = view.hostname_of(member).filter(|name| is_useful(name, member.ip())) {
@@ -40,11 +41,13 @@ impl HostNameTracker {
                 self.add_names(member, names);
             }
         }
+
         for server in view.list_empty_servers() {
             let names = found.remove(&server.id).into_iter().flatten();
             let best = names.filter(|name| is_pod(name) && is_useful(name, server.target.ip())).min();
             self.names.extend(best.map(|name| (server.id, name.into())));
         }
+
         self.shorten_names(view)
     }
 

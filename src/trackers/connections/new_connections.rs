@@ -60,6 +60,7 @@ impl NewConnectionTracker {
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
         // The last reply of a node no longer explains its silence once its peers miss it, too.
         self.nodes.retain(|id, _| view.member(*id).is_some_and(|node| node.is_up() || node.flagged_by == 0));
+
         let mut summaries = BTreeMap::new();
         for member in &view.members {
             let Some(snapshot) = &member.snapshot else { continue };
@@ -102,6 +103,7 @@ impl Series {
         if self.recent.follow(snapshot) == Continuity::Restarted {
             *self = Self::default();
         }
+
         self.has_reported_memory |= snapshot.unsigned("used_memory_rss") > Some(0);
         self.summary = NewConnections {
             lacks_descriptors: self.has_reported_memory && snapshot.lacks_resident_memory(),
@@ -116,6 +118,7 @@ impl Series {
             self.summary.rejected_per_second = sample.rate_of_rejected(*first, span);
             self.summary.has_full_window = span.seconds >= REJECTION_WINDOW;
         }
+
         self.summary.standstill = self.find_standstill(now);
         self.summary.accepts_others =
             self.accepted_other_at.is_some_and(|at| now.seconds_since(at) < MIN_STANDSTILL);
@@ -128,11 +131,13 @@ impl Series {
         if step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1)) > Some(0.0) {
             self.accepted_other_at = Some(now);
         }
+
         match step.and_then(|(span, last)| span.growth(sample.accepted, last.accepted)) {
             Some(0) => return,
             Some(_) => {}
             None => (self.growing, self.usual_rates) = Default::default(),
         }
+
         self.accepted_at = now;
         if self.growing.since_last(now).is_none_or(|(span, _)| span.seconds >= SAMPLE_INTERVAL)
             && let Some((span, last)) = self.growing.add(snapshot, now, sample, Window::PREVIOUS)

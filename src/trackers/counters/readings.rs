@@ -64,11 +64,13 @@ impl<T> Readings<T> {
             self.clear();
             return Continuity::Restarted;
         }
+
         // After a reload, the exporter counts its own commands and connections from zero. The earlier ones would seem to be those
         // of clients.
         if measure_growth(snapshot.exporter_commands, own_before).is_none() {
             self.clear();
         }
+
         let is_reset = self.totals.were_reset_since(earlier);
         self.was_reset |= is_reset;
         if is_reset { Continuity::Reset } else { Continuity::Continued }
@@ -96,6 +98,7 @@ impl<T> Readings<T> {
         if self.was_reset {
             self.clear();
         }
+
         let mut times = self.all.iter().rev().map(|(at, _)| *at);
         if times
             .next()
@@ -107,6 +110,7 @@ impl<T> Readings<T> {
         while self.all.get(1).is_some_and(|(second, _)| at.seconds_since(*second) >= window.seconds) {
             self.all.pop_front();
         }
+
         // Doubling the capacity would leave half of it unused on each node.
         self.all.reserve_exact(1);
         self.all.push_back((at, reading));

@@ -115,6 +115,7 @@ impl AbsenceTracker {
         if !view.members.is_empty() {
             self.nodes.retain(|id, _| view.member(*id).is_some());
         }
+
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
             if let Some(start) = node.follow_process(member, facts, view.polled_at)
@@ -123,6 +124,7 @@ impl AbsenceTracker {
                 self.nodes.entry(member.id).or_default().since_applied.is_incomplete = true;
             }
         }
+
         for event in facts.changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change
                 && let Some(new) = view.member(event.id)
@@ -130,12 +132,14 @@ impl AbsenceTracker {
                 self.add_failover(*before_id, new, facts.writes);
             }
         }
+
         // A replica is compared with the previous reply of its primary, so the owners come second.
         let (owners, others): (Vec<_>, Vec<_>) = view.members.iter().partition(|it| is_owner(view, it));
         let away = Vec::from_iter(others.into_iter().filter(|member| !self.follow_replica(view, member)));
         for owner in owners {
             self.nodes.entry(owner.id).or_default().follow_owner(owner, view.polled_at);
         }
+
         self.add_losses(facts);
         away.into_iter()
             .filter_map(|member| Some((member.id, self.follow_absence(view, member, facts.writes)?)))
@@ -162,11 +166,13 @@ impl AbsenceTracker {
         let has_all =
             old.position.as_ref().is_some_and(|last| last.was_reached_by(new, writes) == Some(true));
         promoted.since_applied.is_incomplete &= !has_all;
+
         // A replica that has missed a loss still has the keys.
         let applied_at = promoted.applied.as_ref().map(|state| state.at);
         let is_copied = |at: &MonotonicTime| has_all || Some(*at) <= applied_at;
         promoted.lost_keys_at = old.find_last_loss().filter(is_copied).max(promoted.lost_keys_at);
         promoted.lost_slots_at = old.lost_slots_at.max(promoted.lost_slots_at);
+
         let linked_at = promoted.position.as_ref().map(|position| position.at);
         for (id, node) in self.nodes.iter_mut().filter(|(id, it)| **id == old_id || it.owner == Some(old_id))
         {
@@ -188,9 +194,11 @@ impl AbsenceTracker {
         let Some(primary) = view.primary_of(replica).filter(|primary| is_owner(view, primary)) else {
             return false;
         };
+
         let is_linked = primary.is_followed_by(replica) && !replica.is_loading();
         let position = Position::from_member(replica, view.polled_at).filter(|_| is_linked);
         let applied = position.as_ref().and_then(|own| self.find_applied_state(primary, own));
+
         let node = self.nodes.entry(replica.id).or_default();
         node.owner = Some(primary.id);
         if applied.is_some() {
@@ -239,9 +247,11 @@ impl AbsenceTracker {
         let owner = self.nodes.get(&successor.id)?;
         let lost_keys_at = owner.find_last_loss();
         let lost_slots_at = owner.lost_slots_at;
+
         let node = self.nodes.get_mut(&member.id)?;
         node.follow_own_writes(member, successor, writes);
         let has_lost_slots = node.follow_slots(view, successor);
+
         let applied_at = node.applied.as_ref().map(|state| state.at);
         Some(Absence {
             successor: successor.id,
@@ -266,11 +276,13 @@ impl NodeCopy {
         if let Some(replicated) = facts.replicated.get(&member.id) {
             since.was_replicated = *replicated != Replicated::Incompletely;
         }
+
         let start = self.dataset.update(member, now);
         if let Some(start) = &start {
             since.has_restarted = true;
             self.lost_keys_at = self.lost_keys_at.max(start.unexplained_fall_at);
         }
+
         // The loser of a split brain is no voting primary, and accepts writes all the same.
         if member.owns_slots() && member.cluster_info().is_some_and(|info| info.state_ok) {
             (since.was_owner, since.was_replicated) = (true, false);
@@ -283,6 +295,7 @@ impl NodeCopy {
         let Some(position) = Position::from_member(owner, now).filter(|_| !owner.is_loading()) else {
             return;
         };
+
         if self.since_applied.is_incomplete {
             self.lost_keys_at = Some(now);
         }
@@ -327,10 +340,12 @@ impl NodeCopy {
         if taken.is_empty() {
             return self.since_applied.has_missed_loss_of_slots;
         }
+
         if ![0, applied.migrations].contains(&successor.count_calls(&MIGRATING_COMMANDS)) {
             applied.slots = applied.slots.difference(&taken);
             return self.since_applied.has_missed_loss_of_slots;
         }
+
         let is_read =
             successor.snapshot_with_info().is_some_and(|it| it.command_stats_at == Some(it.queried_at));
         self.since_applied.has_missed_loss_of_slots |= is_read;

@@ -57,6 +57,7 @@ fn find_offsets_without_writes<'a>(
 ) -> Option<(&'a str, RangeInclusive<u64>)> {
     let first = before.replication.as_ref().ok()?;
     let last = now.replication.as_ref().ok()?;
+
     let has_saved = ["rdb_last_save_time", "rdb_saves"].iter().any(|it| before.text(it) != now.text(it));
     let is_unchanged = if has_saved {
         // A save resets the number of changes, so the commands decide.
@@ -66,6 +67,7 @@ fn find_offsets_without_writes<'a>(
     } else {
         before.unsigned(CHANGES)? == now.unsigned(CHANGES)?
     };
+
     // A full sync advances the offset of a replica, and counts no change.
     let has_advanced =
         first.role == Role::Primary && first.replid == last.replid && first.offset < last.offset;

@@ -125,6 +125,7 @@ impl FlushTracker {
                 flushed_at: None,
             },
         };
+
         if let (Some(counts), Some(read_at)) = (&snapshot.command_counts, snapshot.command_stats_at)
             && state.calls.is_none_or(|(_, before)| before != read_at)
         {
@@ -148,6 +149,7 @@ impl FlushTracker {
         now: MonotonicTime,
     ) {
         let Some(removal) = window.removal.as_ref().filter(|_| window.was_primary) else { return };
+
         let span = Span { seconds: now.seconds_since(since), was_reset: window.was_reset };
         let [all, database] = [0, 1].map(|index| calls[index].count_since(before[index], span));
         let command = match (all, database) {
@@ -158,6 +160,7 @@ impl FlushTracker {
             }
             (0, 0) => return,
         };
+
         // In a failover, the old and the new primary have both run the command.
         let is_known = |flush: &Flush| {
             flush.shard == member.shard && flush.node != member.id && flush.emptied_at >= since
@@ -165,10 +168,12 @@ impl FlushTracker {
         if window.was_replica && self.recent.iter().any(is_known) {
             return;
         }
+
         let calls = all.saturating_add(database).max(1);
         for earlier in self.recent.iter_mut().filter(|flush| flush.shard == member.shard) {
             earlier.calls = earlier.calls.saturating_add(calls);
         }
+
         let (keys, is_loss) = removal.count_keys(command);
         let (held_until, emptied_at) = removal.fall_times().unwrap_or((since, now));
         let node = member.id;
@@ -209,9 +214,11 @@ impl NodeState {
         let window = &mut self.window;
         window.was_primary |= before.is_primary || now.is_primary;
         window.was_replica |= !before.is_primary || !now.is_primary;
+
         let is_reset =
             Totals::from_commands(now.commands).were_reset_since(Totals::from_commands(before.commands));
         window.was_reset |= is_reset && self.process.has_run_id();
+
         window.removal = match now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
             // Its keys are on other nodes. Scripts flush such a node before they remove it.
             true => None,

@@ -62,6 +62,7 @@ impl KeptKeyTracker {
         let mut kept = BTreeMap::new();
         let mut to_count = BTreeSet::new();
         let mut known = std::mem::take(&mut self.nodes);
+
         for member in &view.members {
             let (fewest, most) = bound_surplus(view, member).unwrap_or((0, u64::MAX));
             let mut counted = known.remove(&member.id).filter(|_| most > 0);
@@ -70,11 +71,13 @@ impl KeptKeyTracker {
             }
             // The keys of a primary are counted anyway.
             counted.take_if(|counted| member.is_primary() && (counted.keys == 0 || counted.is_served));
+
             let explained = counted.as_ref().map_or(0, |counted| counted.keys.max(counted.surplus));
             if fewest > explained && may_keep_lost_keys(view, member) {
                 to_count.insert(member.id);
                 kept.insert(member.id, KeptKeys::Uncounted);
             }
+
             if let Some(mut counted) = counted {
                 kept.extend(counted.update(view, member, &mut to_count).map(|keys| (member.id, keys)));
                 self.nodes.insert(member.id, counted);
@@ -96,6 +99,7 @@ impl Counted {
         let own_slots = primary.cluster_nodes()?.owned_or_importing_slots();
         let foreign = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
         let slots = foreign.intersection(&view.coverage.covered);
+
         // A replica also has the orphaned keys of its primary.
         let shared =
             orphaned.get(&primary.id).filter(|_| primary.id != member.id).map_or(0, |found| found.keys);
@@ -131,8 +135,10 @@ impl Counted {
         if self.keys == 0 || self.is_served {
             return None;
         }
+
         let is_due = |at| view.polled_at.seconds_since(at) >= RECOUNT_SECONDS;
         to_count.extend(is_due(self.counted_at).then_some(member.id));
+
         let owners = Vec::from_iter(view.owners().filter(|owner| !owner.slots.is_disjoint(&self.slots)));
         self.at_owners.retain(|id, _| owners.iter().any(|owner| owner.id == *id));
         for owner in &owners {
@@ -143,14 +149,17 @@ impl Counted {
             to_count
                 .extend(self.at_owners.get(&owner.id).is_none_or(|(_, at)| is_due(*at)).then_some(owner.id));
         }
+
         let restores =
             owners.iter().map(|owner| owner.count_calls(&["restore"])).fold(0, u64::saturating_add);
         let read_at = owners.iter().filter_map(|owner| owner.snapshot.as_ref()?.command_stats_at).min();
         let is_read = read_at.is_none_or(|at| at >= self.found_at);
         self.earlier_restores = self.earlier_restores.or(is_read.then_some(restores));
+
         if self.at_owners.len() < owners.len() {
             return Some(KeptKeys::Uncounted);
         }
+
         let keys_at_owners = self.at_owners.values().map(|(keys, _)| *keys).fold(0, u64::saturating_add);
         if keys_at_owners >= self.keys {
             // A restore leaves out the keys that clients have written again, so a later one need not have as many calls.
@@ -160,6 +169,7 @@ impl Counted {
                 return (!self.is_served).then_some(KeptKeys::Uncounted);
             }
         }
+
         let keys = self.keys;
         let slots = self.slots.clone();
         let counted_at = self.counted_at;

@@ -72,9 +72,11 @@ pub(crate) fn update_last_writes(
         let last = known.get_or_insert_default();
         last.offset = Some((offset, view.polled_at));
         last.is_idle = member.claimed_slots().is_some_and(SlotSet::is_empty);
+
         last.receivers.clear();
         let linked = view.followers(member.id).filter(|replica| replica.link().is_none_or(|link| link.up));
         last.receivers.extend(linked.filter(|replica| !is_away(replica, view)).map(|replica| replica.id));
+
         if member.flagged_by > 0 && member.cluster_info().is_some_and(|info| !info.state_ok) {
             last.offset = Some((writes.find_last_write(&own.replid, offset), view.polled_at));
             let winner =

@@ -58,6 +58,7 @@ impl KeyCounts {
         if counts.is_cache {
             return Some(counts);
         }
+
         for database in &snapshot.databases {
             let lasting = database.keys.saturating_sub(database.expiring_keys);
             counts.without_ttl = counts.without_ttl.saturating_add(lasting);
@@ -123,6 +124,7 @@ impl DataLossTracker {
                 self.owners.insert(event.id, SlotOwner { holder, ..owner });
             }
         }
+
         for (index, member) in view.members.iter().enumerate() {
             self.update_owner(view, member, previous.snapshots.get(index).and_then(Option::as_deref));
         }
@@ -152,13 +154,16 @@ impl DataLossTracker {
             // The keys have left with the slots. How many it gets with others is not known.
             self.owners.remove(&member.id);
         }
+
         // A restarted old primary claims its slots for a moment, until its peers tell it about the new one.
         if member.slots.is_empty() || !view.is_voting_primary(member.id) {
             return;
         }
+
         let total = member.count_shard_keys().filter(|_| !member.is_loading());
         let (Some(snapshot), Some(total)) = (&member.snapshot, total) else { return };
         let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
+
         let last = self.owners.remove(&member.id);
         let possible_loss = match &last {
             Some(last) => last.possible_loss(view, member, snapshot),
@@ -169,6 +174,7 @@ impl DataLossTracker {
                 cause: LossCause::Restart,
             }),
         };
+
         // If it has loaded them, or had them as a replica, clients have deleted them since.
         let before = before.filter(|before| before.count_loaded_keys() == snapshot.count_loaded_keys());
         let (held, as_replica) = match member.has_foreign_keys() {
@@ -182,11 +188,13 @@ impl DataLossTracker {
             let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
             is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
         });
+
         let moved_in = last.as_ref().map_or(0, |last| last.count_moved_in(member, total));
         let open_loss = last.and_then(|last| last.loss);
         let open_loss = open_loss.filter(|loss| {
             is_most_lost(loss.keys_before, held.saturating_add_signed(moved_in.saturating_neg()))
         });
+
         let owner = SlotOwner {
             holder: Holder::Process(Process::from_snapshot(snapshot)),
             slots: member.slots.clone(),
@@ -207,6 +215,7 @@ fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOw
     if cause != LossCause::Restart {
         return 0;
     }
+
     let with_ttl =
         last.map(|last| last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add));
     // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
@@ -247,6 +256,7 @@ impl SlotOwner {
             Holder::PreviousPrimary(_) if self.last_reply.was_replicated_to(member) => return None,
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
+
         // One slot that has left meanwhile may have had all keys.
         let has_all_slots = self.slots.difference(&member.slots).is_empty();
         let keys_before = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));

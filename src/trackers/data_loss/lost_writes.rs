@@ -81,6 +81,7 @@ impl WriteHistory {
             }
             return None;
         }
+
         if self.marks.is_empty() || !self.count_calls(snapshot) {
             return None;
         }
@@ -95,10 +96,12 @@ impl WriteHistory {
                 Histories::from_replication(own).find_end(&own.replid2).map(|end| (own.replid2.clone(), end));
             *self = Self { replid: own.replid.clone(), parent, ..Self::default() };
         }
+
         self.last = (offset, now);
         if !self.count_calls(snapshot) {
             return;
         }
+
         if self.marks.len() == MAX_MARKS {
             self.remove_closest_mark(now);
         }

@@ -21,6 +21,7 @@ pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
             // `kept_keys` reads the counts of replicas.
             continue;
         }
+
         let own_slots = reply.owned_or_importing_slots();
         let Some(mut keys) = count_orphaned_keys(count, &own_slots) else { continue };
         let mut confirmations = u32::from(keys > 0);
@@ -28,6 +29,7 @@ pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
             keys = keys.min(previous.keys);
             confirmations += previous.confirmations;
         }
+
         let slots = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
         orphans.insert(reply.myself, OrphanedKeys { keys, slots, confirmations, counted_at: view.polled_at });
     }

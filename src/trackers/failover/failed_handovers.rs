@@ -48,6 +48,7 @@ impl FailedHandoverTracker {
             let Some((snapshot, cluster)) = owner.snapshot_with_info().zip(owner.cluster_info()) else {
                 continue;
             };
+
             let received = cluster.count_received_handover_requests();
             let epoch = owner.config_epoch;
             let step = self.readings.entry(owner.id).or_default().add(
@@ -56,6 +57,7 @@ impl FailedHandoverTracker {
                 (received, epoch),
                 Window::PREVIOUS,
             );
+
             if let Some((span, (before, old_epoch))) = step
                 && old_epoch == epoch
                 && let Some(new @ 1..) = span.growth(received, before)
@@ -64,12 +66,14 @@ impl FailedHandoverTracker {
                 requests.polls.push((now, new.try_into().unwrap_or(u32::MAX)));
             }
         }
+
         self.requests.retain(|id, requests| {
             requests.polls.retain(|(at, _)| now.duration_since(*at) <= MAX_AGE);
             let has_kept_role =
                 view.member(*id).is_some_and(|it| it.owns_slots() && it.config_epoch == requests.epoch);
             has_kept_role && !requests.polls.is_empty()
         });
+
         self.requests
             .iter()
             .filter_map(|(id, requests)| Some((*id, requests.sum_failed(view.member(*id)?, now)?)))

@@ -62,6 +62,7 @@ impl NodeCounters {
         let Some((snapshot, cluster)) = member.snapshot_with_info().zip(member.cluster_info()) else {
             return;
         };
+
         let continuity = self.readings.follow(snapshot);
         let before = match continuity {
             Continuity::Continued => self.readings.last().copied(),
@@ -69,6 +70,7 @@ impl NodeCounters {
             Continuity::Restarted => Reading::from_start(snapshot, at),
             Continuity::Reset => None,
         };
+
         let earlier_calls =
             if continuity == Continuity::Reset { Some(0) } else { before.and_then(|it| it.calls) };
         let now = Reading {
@@ -78,10 +80,12 @@ impl NodeCounters {
             calls: count_calls(snapshot).or(earlier_calls),
         };
         self.readings.add(snapshot, at, now, Window::PREVIOUS);
+
         if continuity != Continuity::Continued {
             self.before_request = None;
         }
         self.previous = before;
+
         let Some(before) = before else { return };
         if measure_growth(now.requests, before.requests) > Some(0) {
             self.before_request = Some(before);
@@ -122,6 +126,7 @@ impl HandoverTracker {
             view.member(old).and_then(Member::snapshot_with_info).and_then(NodeSnapshot::uptime_seconds);
         let elapsed = view.polled_at.seconds_since(last.polled_at);
         let has_ended = uptime.is_none_or(|uptime| uptime as f64 <= elapsed);
+
         if let Some(node) = self.nodes.get_mut(&new)
             && has_ended
             && setting.is_some_and(|words| words.contains("failover"))
@@ -142,6 +147,7 @@ impl HandoverTracker {
         new: NodeId,
     ) -> bool {
         let Some((before, now)) = last.member(old).zip(view.member(old)) else { return false };
+
         // A node that has failed since then does not know of its new role.
         let has_failed_as_primary = now.is_failed && now.primary != Some(new);
         // Between slow polls, a primary can fail, be replaced and return.
@@ -164,11 +170,13 @@ impl HandoverTracker {
             (view.polled_at.duration_since(seen_at) > interval.mul_f64(MAX_WAIT)).then_some(false);
         let member = view.member(new).filter(|member| member.is_up());
         let Some(snapshot) = member.and_then(Member::snapshot_with_info) else { return undecided };
+
         // Its peers can show the promotion in a poll in which it has replied just before.
         let role = snapshot.replication.as_ref().map(|replication| replication.role);
         if seen_at == view.polled_at && matches!(role, Ok(Role::Replica)) {
             return undecided;
         }
+
         let earliest = seen_at.minus(interval.mul_f64(MAX_REQUEST_AGE));
         let before = self.nodes.get(&new).and_then(|node| node.before_request);
         let calls_before = before.filter(|it| (earliest..=seen_at).contains(&it.at)).and_then(|it| it.calls);

@@ -98,6 +98,7 @@ impl SlotOwnerTracker {
         if slots.is_empty() {
             return;
         }
+
         let had_slots = self.owners.contains_key(&member.id);
         for (id, owner) in self.owners.iter_mut().filter(|(id, _)| **id != member.id) {
             if !owner.slots.is_disjoint(&slots) {
@@ -113,6 +114,7 @@ impl SlotOwnerTracker {
                 });
             }
         }
+
         let owner = self.owners.entry(member.id).or_insert_with(|| Owner {
             label: member.label.clone(),
             shard: member.shard.clone(),
@@ -147,11 +149,13 @@ impl Owner {
             self.label = member.label.clone();
             self.shard = member.shard.clone();
         }
+
         // The time in which the exporter sees nothing is no gap.
         if view.is_blind() && !self.is_silent {
             (self.served_at, self.has_missed_poll) = (view.polled_at, true);
             return;
         }
+
         // A hung node that replies again and is still flagged FAIL serves no clients either: its replica is being promoted.
         // Nor does one that replies as a replica.
         let signs = member.map(|member| view.find_signs(member)).unwrap_or_default();
@@ -164,6 +168,7 @@ impl Owner {
             self.process.follow(snapshot);
             return;
         }
+
         self.is_silent = true;
         self.has_missed_poll |= member.and_then(Member::info).is_none();
         // Perhaps only the exporter does not reach it: then it cannot have been silent for longer than this.

@@ -87,6 +87,7 @@ impl TopologyTracker {
         self.handovers.update(view);
         let changes = self.add_view(view, last);
         self.confirm_handovers(view, interval);
+
         let is_complete = view.coverage.unassigned.is_empty();
         Topology {
             changes,
@@ -119,17 +120,20 @@ impl TopologyTracker {
         if view.node_tables.is_empty() {
             return Vec::new();
         }
+
         let replaced = view.is_other_cluster.then(|| self.reset(view)).flatten();
         let is_first = self.known.is_empty();
         let mut events = Vec::new();
         for member in &view.members {
             self.detect_changes(member, |change| events.push(NodeChange::new(member, change)));
         }
+
         let known_failovers = self.failovers.len();
         events.extend(self.detect_failovers(view, last));
         if std::mem::take(&mut self.is_outdated) {
             self.failovers.truncate(known_failovers);
         }
+
         for (id, known) in self.known.iter().filter(|(id, _)| view.member(**id).is_none()) {
             events.push(NodeChange { node: known.label.clone(), id: *id, change: TopologyChange::Left });
         }
@@ -137,11 +141,13 @@ impl TopologyTracker {
         for member in &view.members {
             self.store_node(member, view.polled_at, is_first);
         }
+
         if is_first {
             events.clear();
         }
         events.extend(replaced);
         self.count_changes(view, &events);
+
         self.failed_since.retain(|id, _| view.member(*id).is_some_and(|member| member.is_failed));
         for member in view.members.iter().filter(|member| member.is_failed) {
             self.failed_since.entry(member.id).or_insert(view.polled_at);
@@ -196,12 +202,14 @@ impl TopologyTracker {
             {
                 continue;
             }
+
             let Takeover { old_owner, old_label, gap_seconds, has_replied, .. } = takeover;
             if let Some(last) = last {
                 self.handovers.add_shutdown(view, last, old_owner, member.id);
             }
             let may_be_handover =
                 last.is_some_and(|last| self.handovers.has_kept_replying(view, last, old_owner, member.id));
+
             self.failovers.push(Failover {
                 seen_at: view.polled_at,
                 shard: member.shard.clone(),
@@ -212,6 +220,7 @@ impl TopologyTracker {
                 is_handover: false,
                 awaited_node: may_be_handover.then_some(member.id),
             });
+
             let change = TopologyChange::Failover { before: old_label, before_id: old_owner };
             events.push(NodeChange::new(member, change));
         }
@@ -233,6 +242,7 @@ impl TopologyTracker {
 
     fn detect_changes(&self, member: &Member, mut push: impl FnMut(TopologyChange)) {
         let Some(known) = self.known.get(&member.id) else { return push(TopologyChange::Joined) };
+
         // The announced address is compared, not the label: `address_map` may change the label, and a node that has lost
         // its address (flag `noaddr`) has not moved.
         if let (Some(before), Some(now)) = (&known.announced, &member.announced_address)
@@ -240,6 +250,7 @@ impl TopologyTracker {
         {
             push(TopologyChange::AddressChanged { before: known.label.clone() });
         }
+
         // Role and slots are compared in the node's own table: those of its peers are updated later.
         let Some(own_row) = member.own_row() else { return };
         let (Some(before), Some(now)) = (known.role, own_row.role) else { return };
@@ -263,6 +274,7 @@ impl TopologyTracker {
             replied_at: None,
             joined_at: (!is_first).then_some(now),
         });
+
         known.label = member.label.clone();
         known.shard = member.shard.clone();
         known.announced = member.announced_address.clone().or(known.announced.take());

@@ -110,16 +110,19 @@ impl TrafficTracker {
                 self.failovers.insert(change.id, failover);
             }
         }
+
         if self
             .sampled_at
             .is_none_or(|at| view.polled_at.seconds_since(at) >= limits.failover_traffic_seconds)
         {
             self.sample_nodes(view, requests);
         }
+
         for (id, mut failover) in std::mem::take(&mut self.failovers) {
             // With other slots, it has other traffic.
             let is_comparable = |new: &&Member| new.slots.len() == failover.slots || !new.is_up();
             let Some(new) = view.member(id).filter(is_comparable) else { continue };
+
             // A handover is often confirmed one poll after the failover.
             if let Some(seen) = seen
                 .iter()
@@ -127,18 +130,22 @@ impl TrafficTracker {
             {
                 failover.is_without_outage = seen.uncovered_seconds <= 0.0 || seen.awaited_node.is_some();
             }
+
             failover.measure(view, requests, limits.failover_traffic_seconds);
             self.events.extend(failover.detect_return(new, limits));
+
             let age = view.polled_at.seconds_since(failover.traffic.promoted_at);
             let was_missing = failover.traffic.is_missing || failover.is_returning;
             let may_be_enough = failover.enough_since.is_some() || (new.info().is_none() && !new.is_failed);
             failover.is_returning = was_missing && may_be_enough && !failover.has_returned;
             failover.traffic.is_missing = failover.is_missing(age, self.sum_other_shards(view, id), limits);
+
             let max_age = if failover.has_returned { limits.failover_recent_seconds } else { MAX_AGE };
             if age <= max_age || (failover.traffic.is_missing && failover.traffic.is_redirected()) {
                 self.failovers.insert(id, failover);
             }
         }
+
         self.failovers.values().map(|failover| failover.traffic.clone()).collect()
     }
 
@@ -175,6 +182,7 @@ impl TrafficTracker {
     fn sample_nodes(&mut self, view: &ClusterView, requests: &[NodeRequests]) {
         self.sampled_at = Some(view.polled_at);
         self.nodes.retain(|id, _| view.member(*id).is_some());
+
         for (member, requests) in view.members.iter().zip(requests) {
             let node = self.nodes.entry(member.id).or_default();
             let Some((snapshot, now)) =
@@ -184,10 +192,12 @@ impl TrafficTracker {
                 node.readings.clear();
                 continue;
             };
+
             let step = node.readings.add(snapshot, now.at, now, Window::PREVIOUS);
             let Some(rates) = step.and_then(|(span, earlier)| now.rates_since(&earlier, span)) else {
                 continue;
             };
+
             node.latest = rates;
             // Otherwise an outage would be the usual traffic for the next failover.
             if now.slots > 0 && self.failovers.get(&member.id).is_none_or(|it| it.has_returned) {
@@ -209,6 +219,7 @@ impl TrafficTracker {
         let commands = self.nodes.remove(before_id)?.commands;
         let new = self.nodes.entry(change.id).or_default();
         new.commands = commands;
+
         let traffic = FailoverTraffic {
             promoted_at: view.polled_at,
             new_primary: change.id,
@@ -222,6 +233,7 @@ impl TrafficTracker {
             is_missing: false,
             clients: None,
         };
+
         let replicas = nodes_of_shard(view, &traffic).filter_map(|member| self.nodes.get(&member.id));
         Some(WatchedFailover {
             enough_since: None,
@@ -269,16 +281,19 @@ impl WatchedFailover {
         let mut old = Rates::default();
         let mut earlier = std::mem::take(&mut self.readings);
         self.traffic.redirects = None;
+
         for member in nodes_of_shard(view, &self.traffic) {
             let readings =
                 self.readings.entry(member.id).or_insert(earlier.remove(&member.id).unwrap_or_default());
             let requests = view.index_of(member.id).and_then(|index| requests.get(index));
             let now = requests.and_then(|requests| Reading::from_member(member, requests));
             let Some((snapshot, now)) = member.snapshot_with_info().zip(now) else { continue };
+
             if readings.last().is_some_and(|last| last.slots != now.slots) {
                 readings.clear();
             }
             readings.add(snapshot, now.at, now, Window { seconds: window, spacing: 0.0 });
+
             let Some((span, first)) = readings.since_first() else { continue };
             let Some(rates) = now.rates_since(first, span) else { continue };
             if member.id == self.traffic.old_primary {
@@ -291,9 +306,11 @@ impl WatchedFailover {
                 commands = (span.seconds >= window).then_some(rates.commands);
             }
         }
+
         if self.traffic.is_redirected() {
             commands = commands.zip(self.median_commands()).map(|(mean, median)| f64::min(mean, median));
         }
+
         // Clients with READONLY may go on reading from the previous primary, and commands without keys work there, too.
         let reads = (replica_lookups - self.replica_lookups).max(0.0);
         // It also counts the writes that it replicates. Clients that it redirects may send it anything while they try again.
@@ -318,12 +335,14 @@ impl WatchedFailover {
         if self.has_returned || self.traffic.now? < enough {
             return None;
         }
+
         let readings = self.readings.get(&new.id)?;
         let now = readings.last()?.at;
         let first = readings
             .list_steps()
             .find(|(span, poll, last)| poll.rates_since(last, *span).is_some_and(|it| it.commands >= enough));
         let since = *self.enough_since.insert(known.or(first.map(|(_, poll, _)| poll.at)).unwrap_or(now));
+
         self.has_returned = now.seconds_since(since) >= CONFIRMING_WINDOWS * limits.failover_traffic_seconds;
         let seconds = since.seconds_since(self.traffic.promoted_at);
         self.has_returned.then(|| Event::TrafficReturned { node: new.label.clone(), id: new.id, seconds })
@@ -343,6 +362,7 @@ impl WatchedFailover {
         if self.traffic.redirects.is_none() {
             return true;
         }
+
         let are_others_measured = age >= COMPARED_WINDOWS * limits.failover_traffic_seconds;
         are_others_measured
             && self.other_commands >= MIN_COMMANDS

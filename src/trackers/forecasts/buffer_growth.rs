@@ -42,6 +42,7 @@ impl BufferGrowth {
         let window = usize::from(trend.observed_seconds() > WINDOWS[1]);
         let mut fastest = None;
         let mut most = 0.0;
+
         for node in nodes {
             let means = self.0.get(&node.member.id).into_iter().flatten();
             for (kind, means) in BufferKind::ALL.into_iter().zip(means) {

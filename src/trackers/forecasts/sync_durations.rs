@@ -47,6 +47,7 @@ impl SyncDurations {
     fn update_replica(&mut self, view: &ClusterView, replica: &Member) -> Option<()> {
         let link = replica.link()?;
         let known = self.running.remove(&replica.id);
+
         if link.sync_in_progress {
             let primary = view.primary_of(replica)?;
             let attempt = (primary.id, primary.info()?.unsigned("sync_full")?);

@@ -71,6 +71,7 @@ impl ForecastTracker {
         write_rates: &[Option<f64>],
     ) -> Arc<[Forecast]> {
         self.syncs.update(view);
+
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
         // Rounded, because polls start a little early or late.
         let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
@@ -82,6 +83,7 @@ impl ForecastTracker {
                 (0..missed).for_each(|_| history.skip_sample());
             }
         }
+
         // Stored samples give a forecast as soon as the usage is known again. Rates take some polls.
         let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
         if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
@@ -90,6 +92,7 @@ impl ForecastTracker {
                 self.resources.values_mut().for_each(|history| history.add_sample());
                 self.buffers.add_sample(view);
             }
+
             let mut forecasts = self.forecast(view);
             self.name_growing_buffers(&mut forecasts, &Hosts::new(view, limits), view);
             self.forecasts = forecasts.into();
@@ -122,6 +125,7 @@ impl ForecastTracker {
                 forecast.trend.is_some_and(|trend| self.grows_alone(view, member, resource, &trend));
             true
         });
+
         forecasts.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
         forecasts
     }
@@ -135,6 +139,7 @@ impl ForecastTracker {
             if !self.resources.get(&(id, resource)).is_some_and(|history| history.grows_by_buffers(&trend)) {
                 continue;
             }
+
             let mut nodes = hosts.nodes_of_machine(member).to_vec();
             let mut kinds = &BufferKind::ALL[..];
             if resource == Resource::Memory {
@@ -182,6 +187,7 @@ impl ResourceHistory {
             let usage = Usage { used: self.used.recent_median(), ..usage };
             return Some(Forecast { usage, trend: None, cause: "writes", is_only_shard: false });
         }
+
         // Other checks report a limit that is reached.
         let trend = trend.filter(|_| usage.used < usage.limit)?;
         Some(Forecast {

@@ -22,6 +22,7 @@ pub(super) fn measure_usage(
 ) -> Vec<Usage> {
     let hosts = Hosts::new(view, limits);
     let mut all = Vec::new();
+
     for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
         all.extend(measure_memory(node).or_else(|| measure_host_memory(&hosts, node)));
         all.extend(measure_connections(node));

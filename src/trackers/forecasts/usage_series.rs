@@ -120,12 +120,14 @@ impl UsageSeries {
     pub fn add(&mut self, used: Option<f64>) {
         self.minutes += 1;
         let used = used.map_or(f32::NAN, |used| used as f32);
+
         for (samples, scale) in self.scales.iter_mut().zip(&SCALES) {
             let peak = samples.pending.take().map_or(used, |peak| peak.max(used));
             if !self.minutes.is_multiple_of(scale.minutes) {
                 samples.pending = Some(peak);
                 continue;
             }
+
             if samples.peaks.len() == scale.kept {
                 samples.peaks.pop_front();
             }
@@ -166,11 +168,13 @@ impl UsageSeries {
         let known = self.scales[index].growth.take();
         let has_new_peak = std::mem::take(&mut self.scales[index].has_new_peak);
         let growth = if has_new_peak { self.fit(index, limit, known.is_some()) } else { known }?;
+
         let seconds_left = self.project(index, growth, limit);
         if seconds_left > scale.horizon * if known.is_some() { HORIZON_TO_GO_ON } else { 1.0 } {
             return None;
         }
         self.scales[index].growth = Some(growth);
+
         // Days differ too much to tell the hour, unless growth is even, and the least that was seen is enough.
         let is_urgent = seconds_left <= WITHIN_HOURS
             && (index != HOURS
@@ -210,6 +214,7 @@ impl UsageSeries {
         if peak < limit * scale.min_share || self.scales[HOURS].peaks.len() < scale.min_hours {
             return None;
         }
+
         let differences = self.compare(index)?;
         let growth = median(&differences);
         let count = differences.len();
@@ -218,11 +223,13 @@ impl UsageSeries {
         if growth <= 0.0 || (agreeing as f32 / count as f32) < needed {
             return None;
         }
+
         if goes_on {
             // Some hours of a day may be quiet; at finer scales, a pause is the end of an import.
             let least = if index == HOURS { 0.0 } else { growth / 2.0 };
             return (median(&differences[count - 3..]) > least).then_some(growth);
         }
+
         let early = median(&differences[..count / 3]);
         let late = median(&differences[count - count / 3..]);
         // Where every day is higher than the one before, a new peak is no news at a finer scale.

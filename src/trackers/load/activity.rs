@@ -106,6 +106,7 @@ impl ActivityTracker {
         if self.usual.len() < MIN_USUAL {
             return false;
         }
+
         let busy = self.usual.iter().map(|usual| usual.busy).sum::<f64>() / self.usual.len() as f64;
         let wake_ups = self.usual.iter().map(|usual| usual.wake_ups).fold(f64::INFINITY, f64::min);
         // A short delay takes away fewer wake-ups than an uneven load does.

@@ -53,10 +53,12 @@ impl Reading {
             |now: Option<f64>, then: Option<f64>| Some((span.growth(now?, then?)? / span.seconds).min(1.0));
         let cpu = share(now.cpu, then.cpu);
         let elapsed = share(now.elapsed, then.elapsed);
+
         // It has gone down in a reset that no other counter shows, and the CPU time would overstate the load.
         if elapsed.is_none() && now.elapsed.and(then.elapsed).is_some() {
             return None;
         }
+
         let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads) > Some(0);
         let share = match (elapsed, cpu) {
             (Some(elapsed), _) if has_spun => elapsed,
@@ -157,6 +159,7 @@ impl CommandReading {
                 all.push(Calls { name, count: count as f64, seconds: micros as f64 / 1e6 });
             }
         }
+
         // The counter grows with each poll on servers that have it. A script has the time of its commands a second time.
         let main_thread =
             self.counters.growth_since(&earlier.counters, Counter::MainThreadMicros, span) / 1e6;

@@ -60,6 +60,7 @@ impl<'a> Surroundings<'a> {
         let mut late = 0;
         let mut losing = 0;
         let mut all = 0;
+
         for (member, replies) in view.members.iter().zip(replies) {
             losing += usize::from(replies.is_some_and(|it| it.lost != 0));
             let Some(usual) = replies.and_then(ReplyTimes::usual) else { continue };
@@ -126,10 +127,12 @@ impl ReplyTimes {
         if let Some(time) = snapshot.response_time.filter(|_| !is_missing) {
             self.learn(at, time.as_secs_f64(), busy, surroundings);
         }
+
         let usual = self.usual().or(surroundings.usual_of_peers).unwrap_or(0.0);
         let concerns_node = self.add_wait(snapshot, busy >= Some(MIN_BUSY), surroundings);
         let is_slow =
             concerns_node && seconds.map_or(is_missing, |seconds| surroundings.is_late(seconds, usual));
+
         self.queries += 1;
         self.slow.retain(|slow| self.queries - slow.query < WINDOW);
         if self.slow.is_empty() {
@@ -153,6 +156,7 @@ impl ReplyTimes {
                 self.lost.count_ones() >= MIN_LOST || self.lost.trailing_ones() >= MIN_SLOW as u32;
             return is_broken && !surroundings.do_most_lose_packets;
         }
+
         // The list of stalls has it already, together with those that no poll has met.
         let is_stall = snapshot.pings.sent > 0
             && wait.is_some_and(|it| {
@@ -168,6 +172,7 @@ impl ReplyTimes {
         if !is_fast && busy.map_or(is_first, |busy| busy >= MAX_USUAL_BUSY) {
             return;
         }
+
         match self.shortest.back_mut() {
             Some((start, shortest)) if at.seconds_since(*start) < PERIOD_SECONDS => {
                 *shortest = shortest.min(seconds);
@@ -189,6 +194,7 @@ impl ReplyTimes {
             self.slow.clear();
             return None;
         }
+
         let times = Vec::from_iter(self.slow.iter().filter_map(|slow| slow.seconds));
         let is_quiet = now.seconds_since(last.at) > MAX_QUIET.0 && fast_since > MAX_QUIET.1;
         let needed = MIN_SLOW.max((limits.slow_replies_ratio * WINDOW as f64).round() as usize);
@@ -196,6 +202,7 @@ impl ReplyTimes {
         if count < needed || times.len() < 2 || last.at.seconds_since(first.at) < MIN_SECONDS || is_quiet {
             return None;
         }
+
         let share = count as f64 / (self.queries - first.query + 1) as f64;
         Some(SlowReplies { share, seconds: lower_median(times)?, usual_seconds, since: self.slow_since })
     }

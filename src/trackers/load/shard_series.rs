@@ -36,11 +36,13 @@ impl SeriesTracker {
         if view.owners().any(|owner| !self.series.columns.contains_key(&owner.shard)) {
             self.assign_columns(view, last, step);
         }
+
         self.series.latest = self.measure_shards(view, requests, loads);
         if let Some(before) = self.polled_at.replace(view.polled_at).filter(|_| step > self.series.step) {
             let pause = view.polled_at.duration_since(before);
             self.finish_steps(step, pause <= interval.mul_f64(MAX_PAUSE_INTERVALS));
         }
+
         let ShardSeries { current, latest, .. } = &mut self.series;
         current.resize(latest.len(), Point::default());
         for (point, latest) in current.iter_mut().zip(latest) {
@@ -57,12 +59,14 @@ impl SeriesTracker {
         let mut unused = columns.clone();
         columns.retain(|name, _| names.contains(name));
         unused.retain(|name, _| !names.contains(name));
+
         for owner in view.owners() {
             let former_name = last.and_then(|last| last.member(owner.id)).map(|before| &before.shard);
             if let Some(column) = former_name.and_then(|name| unused.remove(name)) {
                 columns.entry(Arc::clone(&owner.shard)).or_insert(column);
             }
         }
+
         let taken: BTreeSet<usize> = columns.values().map(|column| column.index).collect();
         let new_names = Vec::from_iter(names.into_iter().filter(|name| !columns.contains_key(*name)));
         for (name, index) in new_names.into_iter().zip((0..).filter(|index| !taken.contains(index))) {
@@ -84,6 +88,7 @@ impl SeriesTracker {
         let columns = &self.series.columns;
         let width = columns.values().map(|column| column.index + 1).max().unwrap_or(0);
         let mut sums = vec![ShardSum::default(); width];
+
         for ((member, requests), load) in view.members.iter().zip(requests).zip(loads) {
             let Some(column) = columns.get(&member.shard) else { continue };
             sums[column.index].add_requests(member, requests);

@@ -27,6 +27,7 @@ pub fn find_hot_slots(first: &[SlotStat], last: &[SlotStat], seconds: f64) -> Ve
     let rate = |now: Option<u64>, before: Option<u64>| Some(measure_growth(now?, before?)? as f64 / seconds);
     let mut slots = Vec::new();
     let first = BTreeMap::from_iter(first.iter().map(|stat| (stat.slot, stat)));
+
     for stat in last {
         let Some(before) = first.get(&stat.slot) else { continue };
         slots.push(HotSlot {
@@ -36,6 +37,7 @@ pub fn find_hot_slots(first: &[SlotStat], last: &[SlotStat], seconds: f64) -> Ve
             network_bytes_per_second: rate(stat.network_bytes, before.network_bytes),
         });
     }
+
     let mut hot = take_highest(&mut slots, |slot| slot.cpu_ratio.unwrap_or(0.0));
     hot.extend(take_highest(&mut slots, |slot| slot.network_bytes_per_second.unwrap_or(0.0)));
     hot

@@ -67,6 +67,7 @@ impl SlowLogTracker {
     /// Adds the newest entries, newest first.
     pub(super) fn add_entries(&mut self, entries: &[SlowCommand]) {
         self.is_awaited = false;
+
         let Some(next) = entries.first().map(|newest| newest.id.saturating_add(1)) else { return };
         let new = match std::mem::replace(&mut self.position, Position::NextId(next)) {
             Position::NeverSeen => 0,
@@ -98,8 +99,10 @@ impl SlowLogTracker {
             _ if snapshot.user_names.is_ok() => Permission::Granted,
             _ => *permission,
         };
+
         let is_counted = own != Permission::Refused && !matches!(self.position, Position::NeverSeen);
         load.slow_commands = is_counted.then_some(self.total);
+
         let is_due = self.last.is_none_or(|(known, at)| {
             known != length
                 || (length > 0 && now.seconds_since(at) >= choose_interval(snapshot, length, clock, load))
@@ -108,6 +111,7 @@ impl SlowLogTracker {
         if !is_due || matches!(own, Permission::Refused | Permission::Requested) {
             return;
         }
+
         self.last = Some((length, now));
         self.is_awaited = length > 0 || load.slow_log.is_some();
         load.needs_slow_log |= self.is_awaited;

@@ -73,6 +73,7 @@ impl Period<'_> {
         };
         let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span);
         let Some(cpu) = busy.and_then(|busy| busy.cpu).filter(|_| needs_cpu) else { return false };
+
         // The usual work varies, so only half of it is certain.
         let usual = self.calm.and_then(|time| time.busy.cpu).unwrap_or(0.0) / 2.0;
         cpu * self.span.seconds - usual * (self.span.seconds - seconds).max(0.0) < seconds * MIN_CPU_SHARE
@@ -83,6 +84,7 @@ impl Period<'_> {
         let all = self.list_work(!waits.is_empty());
         let mut left: f64 = all.iter().map(|work| work.seconds).sum();
         let main = all.iter().max_by(|a, b| (a.seconds * a.weight).total_cmp(&(b.seconds * b.weight)));
+
         let mut stalls = Vec::new();
         let mut explained = 0.0;
         for wait in waits {
@@ -90,11 +92,13 @@ impl Period<'_> {
             let is_confirmed = wait.scope == Scope::Node;
             let needed = waited * if waited < INEXACT_WAIT { 0.75 } else { 0.5 };
             let work = main.filter(|_| left >= needed);
+
             // Several shorter stalls do not prove that a long wait was one. They are counted below, and forks always are.
             let has_pieces = work.and_then(|it| it.piece).is_some_and(|piece| piece < needed);
             if has_pieces && (!is_confirmed || work.is_some_and(|it| it.cause == StallCause::Fork)) {
                 continue;
             }
+
             if let Some(work) = work {
                 let seconds = self.measure_stall(wait, work, work.seconds / waits.len() as f64);
                 (left, explained) = (left - waited, explained + seconds);
@@ -103,6 +107,7 @@ impl Period<'_> {
                 stalls.push((self.find_unmeasured_cause(needed), waited, wait.end));
             }
         }
+
         if let Some(Work { cause, seconds, piece: Some(piece), .. }) = main {
             let count = ((seconds - explained) / piece)
                 .round()
@@ -138,9 +143,11 @@ impl Period<'_> {
                 all.push(Work { weight: if calls.name.is_script() { 0.5 } else { 1.0 }, ..work });
             }
         }
+
         let forks = self.growth(Counter::Forks);
         let seconds = forks * self.now.fork_seconds;
         let fork = Work::new(StallCause::Fork, seconds, 0.0, measure_piece(seconds, forks, self.shortest));
+
         let usual = self.calm.map_or(0.0, |time| time.share_of(Activity::Expiry) * self.span.seconds);
         let seconds = self.growth(Counter::ExpiryMillis) / 1e3;
         // The search for expired keys takes some time, even if it finds only one.
@@ -163,6 +170,7 @@ impl Period<'_> {
         if self.growth(Counter::EvictedKeys) > 0.0 && excess * self.span.seconds >= needed {
             return StallCause::Eviction;
         }
+
         let calls = self.now.list_calls_since(self.last, self.span);
         match calls.iter().any(|calls| &**calls.name == CLIENT_PAUSE) {
             true => StallCause::Command(CLIENT_PAUSE.into()),

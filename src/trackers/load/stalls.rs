@@ -87,11 +87,13 @@ impl RecentStalls {
         if stall.seconds < limits.node_response_seconds {
             return;
         }
+
         let is_alike = |other: &Stall| other.node == stall.node && other.cause == stall.cause;
         if !self.logged.iter().any(|other| is_alike(other) && other.seconds * 2.0 > stall.seconds) {
             self.logged.push(stall.clone());
             self.events.push(Event::NodeStalled(stall.clone()));
         }
+
         self.all.retain(|other| !is_alike(other) || other.seconds >= stall.seconds * 2.0);
         let mut of_node = self.all.iter().enumerate().filter(|(_, other)| other.node == stall.node);
         if let Some((oldest, _)) = of_node.next().filter(|_| of_node.count() + 1 >= MAX_PER_NODE) {
@@ -111,17 +113,20 @@ impl RecentStalls {
         let (Some(Ok(entries)), Some(snapshot)) = (load.slow_log.clone(), member.snapshot_with_info()) else {
             return;
         };
+
         for entry in entries.iter().rev().filter(|entry| entry.seconds >= find_shortest_stall(limits)) {
             let Some(name) = entry.name.clone().filter(|name| &**name != "exec" && !is_of_module(name))
             else {
                 continue;
             };
+
             let age = snapshot.server_time(view.wall_clock).seconds_since(entry.ended_at).max(0.0);
             if age + entry.seconds >= limits.stall_recent_seconds
                 || has_run_in_background(snapshot, &name, entry.seconds)
             {
                 continue;
             }
+
             let before = view.polled_at.minus(Duration::from_secs_f64(age));
             let after = before.minus(Duration::from_secs_f64(entry.seconds));
             let label = Arc::clone(&member.label);
@@ -135,6 +140,7 @@ impl RecentStalls {
                 before,
                 lacked_cpu: false,
             };
+
             if self.all.iter().any(|known| stands_for(known, &stall)) {
                 continue;
             }

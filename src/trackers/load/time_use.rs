@@ -36,9 +36,11 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, s
         expired_keys: rate(Counter::ExpiredKeys),
         evicted_keys: rate(Counter::EvictedKeys),
     };
+
     let calls = now.list_calls_since(earlier, span);
     let busy = now.reading.measure_busy_since(&earlier.reading, span).unwrap_or_default();
     let mut time = TimeUse { busy, traffic, commands: list_longest(&calls, seconds), ..TimeUse::default() };
+
     // A command that starts a child process has the fork in its own time.
     let forks = rate(Counter::Forks) * now.fork_seconds;
     let commands = sum_commands(&calls, traffic.reads * seconds) / seconds;
@@ -51,6 +53,7 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, s
         time.activities[activity as usize] = share.min(left);
         left -= share.min(left);
     }
+
     divide_rest(&mut time, rate(Counter::DefragmentationMillis) / 1e3);
     time
 }
@@ -61,6 +64,7 @@ fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
     let mut listed = Vec::with_capacity(calls.len());
     listed.extend(calls.iter().filter(is_listed));
     listed.sort_by(|one, other| other.seconds.total_cmp(&one.seconds));
+
     let longest = listed.into_iter().take(TimeUse::MAX_COMMANDS);
     longest
         .map(|it| CommandTime {
@@ -85,6 +89,7 @@ fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
             (callable, callable_calls) = (callable + it.seconds, callable_calls + it.count);
         }
     }
+
     let outside = ((reads - script_calls) / f64::max(callable_calls, 1.0)).clamp(0.0, 1.0);
     calls.iter().map(|it| it.seconds).sum::<f64>() - f64::min(scripts, callable * (1.0 - outside))
 }
@@ -94,16 +99,19 @@ fn divide_rest(time: &mut TimeUse, defragmenting: f64) {
     let busy = time.busy;
     let traffic = time.traffic;
     let rest = (busy.share - time.total()).max(0.0);
+
     // A thread that gets too little of a processor waits during all activities alike. One that waits for a disk does so between them.
     let on_cpu = busy.cpu.map_or(1.0, |cpu| (cpu / busy.share.max(f64::EPSILON)).min(1.0));
     let defragmentation = (defragmenting * MAX_DEFRAGMENTATION).min(rest * on_cpu);
     let working = rest * on_cpu - defragmentation;
+
     let eviction = traffic.evicted_keys * PER_EVICTED_KEY;
     let connections = traffic.connections * PER_CONNECTION;
     let network = (traffic.reads + traffic.writes) * PER_READ_OR_WRITE
         + traffic.commands * PER_COMMAND
         + (traffic.bytes_received + traffic.bytes_sent) * PER_BYTE;
     let all = (eviction + connections + network).max(1.0);
+
     for (activity, share) in [
         (Activity::Defragmentation, defragmentation),
         (Activity::Eviction, working * eviction / all),

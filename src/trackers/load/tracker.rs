@@ -73,10 +73,12 @@ impl LoadTracker {
     ) -> Vec<NodeLoad> {
         self.processes.retain(|id, _| view.member(*id).is_some());
         self.stalls.forget_old(view, limits);
+
         let replies = view.members.iter().map(|member| Some(&self.processes.get(&member.id)?.replies));
         let surroundings = Surroundings::new(view, replies, limits);
         // If no node replies, the exporter may have waited only for its own network.
         let is_blind = are_all_silent(view);
+
         let mut loads = Vec::with_capacity(view.members.len());
         for (member, clock) in view.members.iter().zip(clocks) {
             let process = self.processes.entry(member.id).or_default();
@@ -85,9 +87,11 @@ impl LoadTracker {
                 loads.push(NodeLoad::default());
                 continue;
             };
+
             process.follow_restart(snapshot);
             let usual = Duration::from_secs_f64(process.load.usual_response.unwrap_or(0.0));
             process.waits.add_query(view, snapshot, *clock, usual, member.owns_slots(), limits);
+
             process.load.forget_old_stalls(view.polled_at, limits);
             for stall in process.add_counters(member, snapshot, limits) {
                 process.load.count_stall(&stall);
@@ -95,12 +99,14 @@ impl LoadTracker {
                     stall.seconds >= limits.node_response_seconds || stall.command().is_some();
                 self.stalls.add(stall, limits);
             }
+
             let busy = process.load.busy.map(|busy| busy.share);
             if !is_blind {
                 process.load.slow_replies = process.replies.add_query(member, busy, &surroundings);
                 process.load.usual_response = process.replies.usual();
                 process.judge(snapshot.queried_at, limits);
             }
+
             process.slow_log.update(
                 snapshot,
                 view.wall_clock,
@@ -110,6 +116,7 @@ impl LoadTracker {
             if std::mem::take(&mut process.has_new_slow_log) {
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
             }
+
             loads.push(if member.info().is_some() { process.load.clone() } else { NodeLoad::default() });
             process.load.needs_slow_log = false;
             process.load.new_stalls.clear();
@@ -138,6 +145,7 @@ impl Process {
                 (old.load.stall_totals, old.slow_log, old.readings);
             self.readings.clear();
         }
+
         if is_restarted {
             self.slow_log.follow_restart();
         }
@@ -165,10 +173,12 @@ impl Process {
         self.readings.add(snapshot, reading.at, reading, WINDOW);
         let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
         self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
+
         self.command_readings.follow(snapshot);
         if snapshot.command_counts.is_none() {
             return self.take_unexplained_stalls(member);
         }
+
         let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
         self.load.stall_totals.get_or_insert_default();
         let step = self.command_readings.add(snapshot, reading.at, now.clone(), WINDOW);
@@ -230,6 +240,7 @@ impl Process {
         let load = &mut self.load;
         let limit = find_busy_limit(load, limits);
         load.is_saturated = is_saturated(load, limit);
+
         if load.is_saturated || load.slow_replies.is_some() {
             if self.slow_log_due_at <= now {
                 self.slow_log_due_at = now.plus(SLOW_LOG_INTERVAL);
@@ -237,6 +248,7 @@ impl Process {
             }
             return;
         }
+
         let is_due = self.next_usual.as_ref().is_none_or(|(_, at)| now.seconds_since(*at) >= USUAL_INTERVAL);
         let time_use = load.time_use.clone().filter(|time| time.total() < limit && self.replies.is_calm());
         if is_due && let Some(time_use) = time_use {

@@ -39,6 +39,7 @@ impl ForgottenNodes {
                 forgotten_at.entry(row.id).or_insert(now);
             }
         }
+
         forgotten_at.retain(|_, since| now.seconds_since(*since) < MAX_ABSENCE);
         for (id, since) in forgotten_at.iter() {
             let is_back = before.row(*id).is_none() && table.row(*id).is_some();

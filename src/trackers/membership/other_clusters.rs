@@ -40,11 +40,13 @@ impl SeparateClusters {
                 }
                 continue;
             }
+
             are_all_separate = false;
             if self.seen_at.contains_key(name) && !self.ids.contains_key(name) {
                 Arc::make_mut(&mut self.ids).insert(Arc::clone(name), Arc::new(&**ids - &self.own_ids));
             }
         }
+
         // After a restart, the first polls may come before those of the cluster that this one has merged with.
         let are_all_known = self.seen_at.iter().all(|(name, at)| {
             self.ids.contains_key(name) || view.polled_at.seconds_since(*at) > MAX_AWAITED_SECONDS

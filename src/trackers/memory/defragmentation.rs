@@ -59,12 +59,14 @@ impl DefragmentationTracker {
     /// Adds a view, and returns the result for each replying node that uses active defragmentation.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, Defragmentation> {
         self.nodes.retain(|id, _| view.member(*id).is_some());
+
         let mut results = BTreeMap::new();
         for node in view.replying_nodes() {
             if !may_defragment(node) {
                 self.nodes.remove(&node.member.id);
                 continue;
             }
+
             let reading = Reading {
                 gaps: node.amount("allocator_frag_bytes"),
                 hits: node.amount("active_defrag_hits"),
@@ -94,9 +96,11 @@ fn summarize(readings: &Readings<Reading>) -> Defragmentation {
     let mut is_active = false;
     let mut observed = 0.0;
     let mut paused = 0.0;
+
     for (age, (span, now, before)) in steps.into_iter().rev().enumerate() {
         observed += span.seconds;
         paused += if now.has_child { span.seconds } else { 0.0 };
+
         let hits = span.count(now.hits, before.hits);
         let misses = span.count(now.misses, before.misses);
         // The time of a pass also grows while it pauses.
@@ -109,6 +113,7 @@ fn summarize(readings: &Readings<Reading>) -> Defragmentation {
             work.closed += before.gaps as f64 - now.gaps as f64;
         }
     }
+
     Defragmentation {
         is_measured: observed >= WORK_SECONDS,
         is_active,

@@ -29,18 +29,21 @@ impl FullestSlotTracker {
         let mut slots = BTreeMap::new();
         let mut to_count = BTreeSet::new();
         self.0.retain(|id, _| view.member(*id).is_some());
+
         for node in view.replying_nodes().filter(|node| node.member.owns_slots()) {
             let id = node.member.id;
             if let Ok(count) = &node.snapshot.full_key_count {
                 let fullest = find_fullest(node, count.keys_by_slot.iter().copied(), count.total_keys);
                 self.0.insert(id, (fullest, view.polled_at));
             }
+
             let (keys, _) = node.snapshot.count_keys().unwrap_or_default();
             if let Ok(stats) = &node.snapshot.slot_stats {
                 let fullest = find_fullest(node, stats.iter().map(|stat| (stat.slot, stat.keys)), keys);
                 slots.extend(fullest.map(|fullest| (id, fullest)));
                 continue;
             }
+
             let counted = self.0.get(&id);
             if let Some((Some(fullest), _)) = counted
                 && is_current(fullest, node, keys)

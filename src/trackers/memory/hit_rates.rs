@@ -44,6 +44,7 @@ impl HitRateTracker {
         if !view.has_reply() {
             return BTreeMap::new();
         }
+
         let last = previous.view.as_deref();
         let shards = group_by(&view.members, |member| &member.shard);
         // A shard without an id gets another name when the node that it is named after leaves.
@@ -56,6 +57,7 @@ impl HitRateTracker {
             }
         }
         self.shards.retain(|name, _| shards.contains_key(name));
+
         let seconds = last.map_or(0.0, |last| view.polled_at.seconds_since(last.polled_at).max(0.0) as f32);
         for (name, members) in shards {
             let mut sum = Counts { seconds, ..Counts::default() };
@@ -69,6 +71,7 @@ impl HitRateTracker {
                     primary = Some(node);
                 }
             }
+
             let ended =
                 self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, primary, view.polled_at);
             self.events.extend(ended.map(Event::KeysEvicted));

@@ -135,6 +135,7 @@ impl NodeCalls {
         if self.queried_at.is_none() || snapshot.command_stats_at > self.queried_at {
             self.add_reading(snapshot, now);
         }
+
         let table_at = snapshot.cluster_nodes.as_ref().ok().map(|reply| reply.queried_at);
         if let Some(failure) = self.failure.as_mut().filter(|_| table_at >= self.queried_at) {
             failure.at.get_or_insert(now);
@@ -148,8 +149,10 @@ impl NodeCalls {
         let previous = previous.filter(|(_, before)| before.commands.is_some() == counts.commands.is_some());
         let after = self.read_at.replace(now).filter(|_| previous.is_some());
         let (span, before) = previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, Counts::default()));
+
         self.queried_at = snapshot.command_stats_at;
         self.has_failure_counts = counts.commands.as_ref().is_some_and(|all| all.has_failures());
+
         let growth = Growth { span, now: &counts, before: &before };
         let migrate = growth.find_calls("migrate");
         let has_successes = migrate.count(CallField::Calls) > migrate.count(CallField::Failed);
@@ -169,6 +172,7 @@ impl NodeCalls {
             let codes = codes.map(|(code, _)| to_public_code(code)).collect();
             self.refusal = Some(Refusal { at: now, has_run, codes });
         }
+
         let is_reached = [&restore, &select]
             .iter()
             .any(|calls| calls.has(CallField::Calls) || calls.has(CallField::Rejected));

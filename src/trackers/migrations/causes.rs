@@ -71,6 +71,7 @@ fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bo
     let is_recent = |at: Option<MonotonicTime>| at.is_some() && at >= failure.after;
     let lacks_login = is_recent(target.missing_login_at);
     let refusal = target.refusal.as_ref().filter(|refusal| is_recent(Some(refusal.at)));
+
     match refusal {
         Some(refusal) => explain_refused_keys(refusal, lacks_login, is_importing),
         // Without a login, the target closes the connection at a value of more than 16 kB.

@@ -59,6 +59,7 @@ impl MigrateTracker {
         for node in view.replying_nodes() {
             self.nodes.entry(node.member.id).or_default().update(node.snapshot, view.polled_at);
         }
+
         let open = open.iter().filter(|it| it.mechanism == MigrationMechanism::SetSlot && !it.is_left_over);
         let by_ends = group_by(open, |it| it.source.zip(it.target));
         let is_silent = |id| view.member(id).is_some_and(|member| member.cluster_nodes().is_none());
@@ -66,6 +67,7 @@ impl MigrateTracker {
             Some(slots) => slots.iter().any(|slot| slot.started_at <= Some(failure.at)),
             None => is_silent(ends.0) || is_silent(ends.1),
         });
+
         let mut calls = BTreeMap::new();
         for (ends, slots) in by_ends {
             let Some(ends) = ends else { continue };
@@ -86,6 +88,7 @@ impl MigrateTracker {
     ) -> Option<FailedMigrate> {
         let failure = self.nodes.get(&ends.0)?.failure?;
         let at = failure.at.filter(|at| slots.iter().any(|slot| slot.started_at <= Some(*at)))?;
+
         let unread = NodeCalls::default();
         let target = self.nodes.get(&ends.1).unwrap_or(&unread);
         if let Some(known) = self.failures.get(&ends) {
@@ -94,6 +97,7 @@ impl MigrateTracker {
                 return None;
             }
         }
+
         Some(FailedMigrate {
             error: find_cause(&failure, at, target, is_importing(view, ends)),
             at,

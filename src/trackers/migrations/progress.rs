@@ -120,6 +120,7 @@ impl MigrationTracker {
             migration.progressed_at = Some(seen.progressed_at);
             self.open.insert(key, seen);
         }
+
         for (key, seen) in previous {
             if view.polled_at.seconds_since(seen.last_seen) <= MAX_PAUSE && seen.has_silent_end(view) {
                 self.open.entry(key).or_insert(seen);

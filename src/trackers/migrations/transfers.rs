@@ -75,8 +75,10 @@ impl SlotTransferTracker {
                 open.entry((source, target)).or_default().push(migration);
             }
         }
+
         let mut moved = previous.map(|previous| find_moved_slots(previous, view)).unwrap_or_default();
         let pairs: BTreeSet<(NodeId, NodeId)> = open.keys().chain(moved.keys()).copied().collect();
+
         let mut known = std::mem::take(&mut self.running);
         let mut transfers = Vec::with_capacity(pairs.len());
         for pair in pairs.iter().copied() {
@@ -90,6 +92,7 @@ impl SlotTransferTracker {
                 moved: moved.remove(&pair).unwrap_or_default(),
                 open: open.remove(&pair).unwrap_or_default(),
             };
+
             let mut transfer = known.remove(&pair).unwrap_or_else(|| step.start());
             let (keys, bytes) = transfer.add(&step);
             self.totals.keys += keys;
@@ -97,6 +100,7 @@ impl SlotTransferTracker {
             if keys > 0.0 || bytes > 0.0 || !step.moved.is_empty() {
                 self.add_to_reshard(&step);
             }
+
             transfers.push(transfer.summarize(&step));
             self.running.insert(pair, transfer);
         }
@@ -110,10 +114,12 @@ impl SlotTransferTracker {
         else {
             return;
         };
+
         // Such slots have a new owner, but no keys have moved.
         if source.shard == target.shard || source.is_failed {
             return;
         }
+
         let reshards = Arc::make_mut(&mut self.reshards);
         let mut reshard = reshards
             .pop_if(|last| last.continues_at(previous.polled_at))
@@ -122,6 +128,7 @@ impl SlotTransferTracker {
         reshard.targets.insert(target.label.clone());
         reshard.moved_slots += u64::from(step.moved.len());
         reshard.progressed_at = step.view.polled_at;
+
         if reshards.len() == MAX_RESHARDS {
             reshards.remove(0);
         }
@@ -137,6 +144,7 @@ fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(Nod
         let Some(before) = previous.member(target.id).filter(|before| before.slots != target.slots) else {
             continue;
         };
+
         let gained = target.slots.difference(&before.slots);
         for source in previous.primaries() {
             // A source that was queried later than the target had given away more slots by then.
@@ -186,6 +194,7 @@ impl TransferStep<'_> {
         let Some(snapshot) = &source.snapshot else { return 0.0 };
         let all = snapshot.count_keys().map_or(0, |(keys, _)| keys) as f64;
         let mean = all / f64::from(source.slots.len().max(1));
+
         let counted = snapshot.slot_key_counts.iter().filter(|(slot, _)| self.moved.contains(*slot));
         let (slots, keys) =
             counted.fold((0, 0.0), |(slots, keys), (_, count)| (slots + 1, keys + *count as f64));
@@ -306,10 +315,12 @@ impl RunningTransfer {
             let earlier = started_at.zip(first).map(|(started, first)| first.seconds_since(started).max(0.0));
             self.earlier_bytes = earlier.zip(rate).map(|(seconds, rate)| seconds * rate);
         }
+
         let moved = self.earlier_bytes.zip(self.samples.back()).map(|(earlier, last)| earlier + last.bytes);
         let Some((moved, total)) = moved.zip(step.atomic_bytes().filter(|total| *total > 0.0)) else {
             return (None, None);
         };
+
         let left = (total - moved).max(0.0);
         let seconds_left = rate.filter(|rate| *rate > 0.0 && left > 0.0).map(|rate| left / rate);
         (Some((moved / total).min(MAX_DONE_RATIO)), seconds_left)
@@ -318,17 +329,20 @@ impl RunningTransfer {
     /// Share that is done and seconds left of the slots that are open by SETSLOT, if any was open in an earlier poll.
     fn setslot_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> (Option<f64>, Option<f64>) {
         let Some(open) = step.count_open_slots(step.view) else { return (None, None) };
+
         self.first_counts.retain(|slot, _| open.contains_key(slot));
         let is_known = !self.first_counts.is_empty();
         for (slot, keys) in &open {
             let first = self.first_counts.entry(*slot).or_insert(*keys);
             *first = (*first).max(*keys);
         }
+
         let total: f64 = self.first_counts.values().map(|keys| *keys as f64).sum();
         let left: f64 = open.values().map(|keys| *keys as f64).sum();
         if !is_known || total <= 0.0 {
             return (None, None);
         }
+
         let seconds_left = rate.filter(|rate| *rate > 0.0).map(|rate| left / rate);
         (Some(1.0 - left / total), seconds_left)
     }

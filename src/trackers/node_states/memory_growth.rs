@@ -51,6 +51,7 @@ impl MemoryGrowth {
             *self = Self::default();
             return;
         }
+
         let Some(now) = Contents::from_node(node) else { return };
         let lowest = self.lowest.get_or_insert(now);
         if now.size > lowest.size * STEP {
@@ -58,6 +59,7 @@ impl MemoryGrowth {
         } else if now.size <= lowest.size {
             *lowest = now;
         }
+
         self.before
             .take_if(|(old, at)| now.size < old.size * STEP.sqrt() || now.at.seconds_since(*at) > MAX_AGE);
     }

@@ -30,6 +30,7 @@ impl MemorySurge {
             *self = Self::default();
             return;
         }
+
         let (lowest, since) = match self.lowest {
             Some(([previous, present], since)) if now < since.plus(PERIOD) => {
                 ([previous, present.min(used)], since)
@@ -38,6 +39,7 @@ impl MemorySurge {
             _ => ([used; 2], now),
         };
         self.lowest = Some((lowest, since));
+
         let candidates = self.before.into_iter().chain([(lowest[0].min(lowest[1]), now)]);
         self.before = candidates
             .filter(|(bytes, at)| (*bytes as f64) < used as f64 * (1.0 - NEW_SHARE) && now < at.plus(MAX_AGE))

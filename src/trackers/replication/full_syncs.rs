@@ -103,6 +103,7 @@ impl FullSyncTracker {
         for member in &view.members {
             self.add_counters(view, previous, member, new.iter().find(|restart| restart.node == member.id));
         }
+
         for member in view.members.iter().filter(|member| member.is_link_up()) {
             // In the poll that shows its new primary, the link may still be that to the old one. A primary that does not reply
             // shows the full sync later.
@@ -113,6 +114,7 @@ impl FullSyncTracker {
                 replica.new_since = None;
             }
         }
+
         self.counters.retain(|id, _| view.member(*id).is_some());
         self.replicas.retain(|id, _| view.member(*id).is_some());
         self.full_syncs.retain(|resync| view.polled_at.seconds_since(resync.seen_at) < MAX_SYNC_AGE);
@@ -146,6 +148,7 @@ impl FullSyncTracker {
             refused_partial_syncs: snapshot.unsigned("sync_partial_err"),
             buffer_disconnections: snapshot.unsigned("client_output_buffer_limit_disconnections"),
         };
+
         let readings = self.counters.entry(member.id).or_default();
         let step = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS);
         let Some((span, before)) = step.or_else(|| Some(Reading::before_start(restart?))) else { return };
@@ -157,12 +160,14 @@ impl FullSyncTracker {
         .map(|pair| pair.map(|(now, before)| span.count(now, before)));
         let mut count = all.unwrap_or(0);
         let buffer_disconnections = buffer_disconnections.unwrap_or(0);
+
         if let Some((last, refused)) = previous.filter(|last| last.polled_at == before.polled_at).zip(refused)
             && count > refused
             && !view.followers(member.id).any(|replica| self.may_have_synced(view, last, replica))
         {
             count = refused;
         }
+
         // After a longer silence, they need not be those of the last hour.
         if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
             let expected = self.count_expected(view, member, count);
@@ -190,11 +195,13 @@ impl FullSyncTracker {
         let Some(snapshot) = member.snapshot_with_info() else {
             return;
         };
+
         let primary = member.primary.filter(|_| member.role == Some(Role::Replica));
         let replica = self.replicas.entry(member.id).or_default();
         if replica.process.follow(snapshot) && replica.primary == primary {
             return;
         }
+
         replica.is_restarted = replica.primary == primary;
         if !replica.is_restarted {
             // Roles change in each rolling restart, but not when a replica crashes.
@@ -202,6 +209,7 @@ impl FullSyncTracker {
         }
         replica.primary = primary;
         replica.new_since = previous.and(primary).map(|_| view.polled_at);
+
         // If the primary replied later than the replica, the previous poll already counted the full sync.
         let (Some(last), Some(primary)) = (previous, primary.and_then(|id| view.member(id))) else {
             return;

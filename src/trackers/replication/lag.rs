@@ -39,6 +39,7 @@ impl ReplicationTracker {
                 self.add_sample(member.id, snapshot);
             }
         }
+
         if self.offsets.len() > view.members.len() {
             self.offsets.retain(|id, _| view.member(*id).is_some());
             self.clocks.retain(|id, _| view.member(*id).is_some());
@@ -54,6 +55,7 @@ impl ReplicationTracker {
             {
                 primary.replica_offset = Some(primary.replica_offset.unwrap_or(offset).min(offset));
             }
+
             lags.push(measured.map(|(lag, _)| lag));
             details.push(self.follow_replica(view, member, measured));
         }
@@ -81,6 +83,7 @@ impl ReplicationTracker {
             let new = ClockOffset::from_reading(&reading);
             self.clocks.entry(id).and_modify(|known| *known = known.intersect(new)).or_insert(new);
         }
+
         let Ok(replication) = &snapshot.replication else { return };
         let at = match (snapshot.info_clock_reading(), self.clocks.get(&id)) {
             (Some(reading), Some(clock)) => reading.local_time(*clock),
@@ -111,6 +114,7 @@ impl ReplicationTracker {
         if member.role != Some(Role::Replica) || view.has_never_acknowledged(member) {
             return None;
         }
+
         let primary = view.member(member.primary?)?;
         let primary_replication = primary.replication()?;
         let primary_offsets =
@@ -120,6 +124,7 @@ impl ReplicationTracker {
             Some(_) => self.offsets.get(&member.id)?.last()?,
             None => return self.last_known_lag(primary_replication, primary_offsets, member),
         };
+
         let primary_offset = primary_offsets.offset_at(sample.at)?;
         let bytes = (primary_offset - sample.offset as f64).max(0.0) as u64;
         let seconds = lag_seconds(primary_offsets, sample.offset, sample.at, bytes);
@@ -140,6 +145,7 @@ impl ReplicationTracker {
         // The primary shows offset 0 during a full sync.
         let acked = primary.replicas.iter().find(|line| line.has_address(announced) && line.acked_offset > 0);
         let offset = own.map(|sample| sample.offset).max(acked.map(|replica| replica.acked_offset))?;
+
         let now = primary_offsets.last()?;
         let bytes = now.offset.saturating_sub(offset);
         let seconds = lag_seconds(primary_offsets, offset, now.at, bytes);

@@ -35,6 +35,7 @@ impl OffsetSeries {
             self.samples.clear();
             replid.clone_into(&mut self.replid);
         }
+
         if self.samples.len() == MAX_SAMPLES {
             // The two samples around the offset of a replica keep its age known for longer.
             let is_needed = self

@@ -40,6 +40,7 @@ impl Position {
         let reply_seconds = |reply: &NodeSnapshot| Some(reply.response_time?.as_secs_f64());
         let written = applied.offset.saturating_add(lag);
         let received = reply.and_then(|reply| reply.unsigned("slave_read_repl_offset"));
+
         Self {
             at: applied.at,
             earliest: reply.map_or(applied.at, |reply| reply.queried_at),
@@ -98,6 +99,7 @@ impl ReplicaProgress {
         if age < KEEPS_UP_SECONDS && !primary.starts_after(now.applied) {
             (self.is_after_link_loss, self.written_before) = (false, primary.rate());
         }
+
         let missing_since = self.first_missing.map(|sample| sample.at.max(self.linked_at));
         let replies = self.positions.iter().filter_map(|position| position.replies);
         LagDetails {
@@ -126,6 +128,7 @@ impl ReplicaProgress {
         {
             *self = Self::after_link_loss();
         }
+
         if self.positions.is_empty() {
             (self.replid, self.linked_at) = (primary.replid.clone(), now.at);
         }

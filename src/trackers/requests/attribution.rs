@@ -74,11 +74,13 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
     let mut errors = Errors(growth.errors.clone().unwrap_or_default());
     let all_errors = errors.0.values().sum();
     let all_redirects = errors.take_all(&REDIRECTS);
+
     // Unlike other overhead, the copy of a key is redirected and refused like a request.
     let rejected_copies = count_rejected_copies(growth);
     let redirected_copies = rejected_copies.min(all_redirects);
     errors.take(rejected_copies - redirected_copies, &CODES_OF_REJECTED_COPIES);
     let redirects = all_redirects - redirected_copies;
+
     let wrong_logins = errors.take_all(&["WRONGPASS"]);
     let mut rates = match &growth.commands {
         Some(commands) => {
@@ -88,11 +90,13 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
         }
         None => measure_without_commands(growth, wrong_logins, &mut errors),
     };
+
     rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
     rates.redirected_copies = redirected_copies / growth.seconds;
     rates.processed = growth.estimated_requests / growth.seconds;
     rates.whole_requests = count_whole_requests(growth, rates.successful * growth.seconds) / growth.seconds;
     rates.reads = growth.reads / growth.seconds;
+
     let lookups = growth
         .commands
         .iter()
@@ -108,9 +112,11 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
     errors.take(growth.own_denials, &[NOPERM]);
     errors.take_all(&[NOAUTH]);
     let expected = errors.take_all(&["BUSYGROUP", "EXECABORT", IGNORED]);
+
     let is_doubtful = |code: &&str| !REPORTED_ELSEWHERE.contains(code) && !PERMANENT_REFUSALS.contains(code);
     let doubtful: f64 = errors.0.iter().filter(|(code, _)| is_doubtful(code)).map(|(_, count)| count).sum();
     errors.0.retain(|code, _| !is_doubtful(code));
+
     // A refused command is not counted as processed.
     let successful = (growth.estimated_requests - wrong_logins - expected - doubtful).max(0.0);
     RequestRates {
@@ -174,6 +180,7 @@ impl Attribution<'_> {
             true => errors.sum(&["ERR"]).min(failed_functions.map(|calls| calls.failed).sum()),
             false => 0.0,
         };
+
         let requests = self.commands.iter().filter(|calls| calls.name.is_request());
         let mut commands = Vec::with_capacity(requests.clone().count());
         for calls in requests {
@@ -191,6 +198,7 @@ impl Attribution<'_> {
                 has_ever_succeeded: calls.has_ever_succeeded,
             });
         }
+
         RequestRates {
             successful: commands.iter().fold(0.0, |sum, command| sum + command.successful),
             unknown_commands: unknown.min(errors.sum(&["ERR"])) / seconds,
@@ -237,6 +245,7 @@ impl Attribution<'_> {
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
         let rejected = self.sum(CommandKind::Overhead, |calls| calls.rejected);
         errors.take(rejected - count_rejected_copies(self.growth), &CODES_OF_REJECTED_OVERHEAD);
+
         // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
         // times. So only as many denials count as requests were rejected. EXEC fails if a permission was removed after MULTI.
         let requests = self.commands.iter().filter(|calls| calls.name.is_request());
@@ -300,6 +309,7 @@ impl Attribution<'_> {
         if errors <= 0.0 {
             return 0.0;
         }
+
         let expected = match &**calls.name {
             "evalsha" | "evalsha_ro" => explained.missed_scripts,
             "xgroup" | "xgroup|create" => explained.existing_groups,

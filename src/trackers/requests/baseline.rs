@@ -135,15 +135,18 @@ impl Baseline {
             // The first measurements begin at the same time, and the longest is the best.
             self.levels.clear();
         }
+
         // Polls start slightly early or late.
         if self.levels.back().is_some_and(|(at, _)| now.seconds_since(*at) < LEVEL_SECONDS - 1.0) {
             return;
         }
+
         self.levels.push_back((now, level));
         self.levels.drain(..self.levels.len().saturating_sub(MAX_LEVELS));
         if let Some(usual) = self.usual().filter(|_| !self.is_learning(now)) {
             self.add_lowest(usual.successful, now);
         }
+
         let mut commands = std::mem::take(&mut self.commands);
         commands.values_mut().for_each(|rate| *rate = 0.0);
         for command in
@@ -154,6 +157,7 @@ impl Baseline {
                 commands.insert(command.name.clone(), command.successful as f32);
             }
         }
+
         // A tree that is built in one piece has full nodes, and so takes less memory.
         self.commands = commands.into_iter().collect();
     }

@@ -55,6 +55,7 @@ impl Counters {
     ) {
         self.drop_outdated_readings(snapshot, reading);
         self.count_since_handover(snapshot, reading, baseline);
+
         let total = self.requests.successful_total;
         let last_reply = std::mem::replace(&mut self.replied_at, snapshot.queried_at);
         let previous = self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
@@ -63,13 +64,16 @@ impl Counters {
         } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
             self.add_reading(snapshot, reading, baseline, limits);
         }
+
         let seconds = snapshot.queried_at.seconds_since(last_reply);
         let rate = divide(self.requests.successful_total - total, seconds);
         self.requests.since_last_reply =
             (self.requests.recent.is_some() && seconds > 0.0).then_some((rate, seconds));
+
         let Some((span, previous)) = previous.filter(|(span, _)| span.seconds > 0.0) else { return };
         let processed = reading.processed.balance_requests_since(previous, span);
         self.step = self.poll_requests.estimate(processed, span.seconds, self.requests.latest.as_deref());
+
         let (window, first) = self.processed.since_first().unwrap_or((span, &previous));
         let spans = [(previous, span), (*first, window)];
         let others = self.poll_requests.estimate_others();
@@ -112,6 +116,7 @@ impl Counters {
             let rate = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
             self.before_handover = Some((self.readings.clone(), rate));
         }
+
         if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
             self.readings.clear();
             self.processed.clear();
@@ -120,6 +125,7 @@ impl Counters {
         } else if continuity == Continuity::Continued {
             return;
         }
+
         if self.before_handover.is_none() {
             self.counted = self.requests.successful_total;
         }
@@ -132,6 +138,7 @@ impl Counters {
         let Some((span, last)) = readings.since_last(snapshot.queried_at) else { return };
         let mut now = reading.clone();
         now.processed.is_primary = last.processed.is_primary;
+
         let mut estimate = 0.0;
         if now.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             let most = if now.processed.is_primary { rate * span.seconds } else { f64::INFINITY };
@@ -141,6 +148,7 @@ impl Counters {
             self.counted += (rates.successful * span.seconds).round().max(0.0);
             self.before_handover = None;
         }
+
         self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate);
     }
 
@@ -167,15 +175,18 @@ impl Counters {
         else {
             return;
         };
+
         let measure_since = |earlier, span: Span| {
             let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
             remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
             remove_lookups_of_copies(&mut growth);
             measure_requests(&growth, &baseline.commands)
         };
+
         let latest = measure_since(&last, step);
         self.counted += (latest.successful * latest.seconds).round();
         self.requests.successful_total = self.requests.successful_total.max(self.counted);
+
         let first = self.readings.since_first().filter(|(window, _)| window.seconds > step.seconds);
         let recent = first.map_or_else(|| latest.clone(), |(window, first)| measure_since(first, window));
         self.requests.recent = Some(Arc::new(recent));

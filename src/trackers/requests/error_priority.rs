@@ -59,10 +59,12 @@ impl NodeRates<'_> {
         let limits = self.limits;
         let new = &self.new_errors;
         let all = rates.sum_own_errors();
+
         // A command such as SUBSCRIBE may have run only before the first poll.
         let has_worked =
             |it: &&CommandRates| self.baseline.commands.contains_key(&*it.name) || it.has_ever_succeeded;
         let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
+
         // A share of all requests would be mostly old errors.
         let named = broken.clone().filter(|_| new.sum < all / 2.0);
         let Some(failure) = named.or_else(|| self.find_notable_share(new.sum, &new.commands)).or(broken)
@@ -72,6 +74,7 @@ impl NodeRates<'_> {
                 .or_else(|| self.find_failing_command(rates.commands.iter()))?;
             return Some((ErrorLevel::Tolerated, failure));
         };
+
         let is_severe = rates.share(all) >= limits.failed_requests_critical_ratio
             && self.has_fallen_to(limits.fallen_requests_ratio)
             && (self.outside.has_paused_writes || self.do_errors_explain_fall());
@@ -105,6 +108,7 @@ impl NodeRates<'_> {
         let refused = self.rates.refused_logins();
         let tolerated = self.is_frequent(refused).then_some(ErrorLevel::Tolerated);
         let Some(usual) = self.usual.filter(|_| self.have_refused_logins_risen()) else { return tolerated };
+
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
         let lacks_clients = self.level.clients <= FEWER_CLIENTS * usual.clients;
         let replaces_requests = rates.failed_with(NOAUTH) >= (usual.successful - rates.successful) / 2.0;
@@ -115,6 +119,7 @@ impl NodeRates<'_> {
         if is_lockout || (has_fallen && lacks_something && (is_most || self.has_fallen_to(COLLAPSED))) {
             return Some(ErrorLevel::Severe);
         }
+
         let is_notable = lacks_logins || (lacks_clients && self.has_fallen_to(0.5));
         tolerated.map(|level| if is_notable { ErrorLevel::Notable } else { level })
     }

@@ -75,10 +75,12 @@ impl RedirectTracker {
             elsewhere.map_or([0.0; 2], |[new, all]| [step.moved - new, recent.moved - all]);
         let is_excess = excess >= min_rate.max(MIN_EXCESS_SHARE * recent.moved);
         let moved = if is_excess { new_excess.max(0.0) } else { 0.0 };
+
         extend(&mut self.moved, moved, step.seconds, now);
         if let Some(streak) = self.moved.as_mut().filter(|_| is_excess) {
             streak.doubtful += (step.moved - moved) * step.seconds;
         }
+
         extend(&mut self.try_again, step.try_again, step.seconds, now);
         let stalled = self.try_again.as_mut().filter(|_| has_idle_migration);
         let stalled =
@@ -93,6 +95,7 @@ fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTi
         streak.take_if(|streak| now.seconds_since(streak.until) >= MAX_PAUSE);
         return;
     }
+
     let since = now.minus(Duration::from_secs_f64(seconds));
     let streak =
         streak.get_or_insert(Streak { since, until: now, count: 0.0, doubtful: 0.0, is_reported: false });
@@ -113,6 +116,7 @@ impl Streak {
         if duration < MIN_SECONDS - 1.0 || (!self.is_reported && self.count < min_rate * duration) {
             return None;
         }
+
         let is_new = !std::mem::replace(&mut self.is_reported, true);
         Some(FailingRedirects {
             code,

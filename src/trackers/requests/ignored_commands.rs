@@ -15,11 +15,13 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
     }
     let unknown_commands = growth.count_tolerated_unknown_commands();
     let (Some(commands), Some(errors)) = (&mut growth.commands, &mut growth.errors) else { return };
+
     // A script that fails by one of its commands is one error, and two failed calls.
     let by_command: f64 = commands.iter().map(|calls| calls.failed + calls.rejected).sum();
     let counted_twice = by_command - errors.values().sum::<f64>();
     let refusals: f64 = errors.iter().filter(|(code, _)| !can_be_ignored(code)).map(|(_, count)| count).sum();
     let missing_scripts = errors.get(NOSCRIPT).copied().unwrap_or(0.0);
+
     let (listed, others): (Vec<_>, Vec<_>) =
         commands.iter_mut().partition(|calls| is_ignored(calls, ignored));
     let failed_others: f64 =
@@ -34,6 +36,7 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
         failed_scripts += take_best_fit(errors, count);
         removed += count;
     }
+
     // If the other commands have failed often enough, the scripts may have failed by them.
     let in_scripts = counted_twice.clamp(0.0, failed_scripts);
     let in_listed = if failed_others < in_scripts { in_scripts } else { 0.0 };
@@ -45,6 +48,7 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
         found += of_scripts;
         removed += count;
     }
+
     // Each unknown command is one error and no call, so it hides a call that was counted twice.
     let most = (counted_twice + unknown_commands).min(failed_scripts);
     growth.in_ignored_scripts = (most - found).clamp(0.0, failed_others);

@@ -35,6 +35,7 @@ impl LockoutOnset {
         if have_refusals_risen {
             self.refused_since.get_or_insert(now);
         }
+
         if !node.have_requests_collapsed() {
             // Clients wait between their attempts, so the refusals have ended only when requests succeed.
             (self.busy_at, self.refused_since) =
@@ -44,6 +45,7 @@ impl LockoutOnset {
             }
             return false;
         }
+
         let Some((busy, since)) = self.busy_at.zip(self.refused_since) else { return false };
         let fall = node.usual.map_or(0.0, |usual| usual.successful - node.rates.successful);
         let replaces_requests = fall > 0.0 && refused - self.refused_before >= fall / 2.0;

@@ -125,12 +125,14 @@ impl OldErrors {
     ) -> NewErrors {
         let is_needed = |it: &&CommandRates| it.failed > 0.0 || it.failed_calls > 0.0 || it.name.is_script();
         let mut commands = Vec::from_iter(rates.commands.iter().filter(is_needed).cloned());
+
         let mut old_calls = 0.0;
         for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
             let Some(old) = self.shares.get_mut(&*command.name) else { continue };
             if working.contains_key(&*command.name) && find_share(command) >= ALWAYS {
                 continue;
             }
+
             if find_share(command) >= old.share / 2.0 {
                 old.seen_at = now;
             }
@@ -141,6 +143,7 @@ impl OldErrors {
                 command.successful += failed;
             }
         }
+
         // Each of the three may be too low: old calls may be no failed requests, and some errors belong to no certain command.
         let all = rates.sum_own_errors();
         let certain = commands.iter().map(|command| command.failed).sum();

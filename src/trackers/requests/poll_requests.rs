@@ -38,6 +38,7 @@ impl PollRequests {
         let processed = processed + std::mem::replace(&mut self.early, processed.min(0.0));
         let usual_others = self.estimate_others();
         let estimate = (processed / seconds - usual_others).max(0.0);
+
         let rate = match (latest, self.known) {
             (Some(latest), known) => {
                 let exact = (latest.successful - latest.slot_lookups).max(0.0);
@@ -57,6 +58,7 @@ impl PollRequests {
             (None, Some(known)) if estimate <= 2.0 * known + MAX_JUMP => estimate,
             (None, _) => return None,
         };
+
         Some(Step { commands: (rate * seconds) as f32, seconds: seconds as f32 })
     }
 }

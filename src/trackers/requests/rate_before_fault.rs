@@ -91,17 +91,20 @@ impl RecentRequests {
         if self.fault_at.is_some_and(|at| now.seconds_since(at) - seconds < DOUBTFUL_SECONDS - 1.0) {
             return;
         }
+
         match self.steps.back_mut().filter(|last| f64::from(last.seconds) < MIN_SECONDS) {
             Some(last) => {
                 *last = Step { commands: last.commands + step.commands, seconds: last.seconds + step.seconds }
             }
             None => self.steps.push_back(step),
         }
+
         while self.steps.iter().skip(1).map(|step| f64::from(step.seconds)).sum::<f64>()
             >= 2.0 * HALF_SECONDS + DOUBTFUL_SECONDS
         {
             self.steps.pop_front();
         }
+
         self.new_seconds += seconds;
         (self.request_share, self.measured_at) = (request_share as f32, Some(now));
     }
@@ -112,10 +115,12 @@ impl RecentRequests {
         let (recent, seconds) =
             join_steps(&mut steps, HALF_SECONDS).filter(|(_, seconds)| *seconds >= MIN_SECONDS)?;
         let earlier = join_steps(&mut steps, HALF_SECONDS).map_or(recent, |(rate, _)| rate);
+
         let mut low = recent.min(earlier);
         let mut high = recent.max(earlier);
         let is_changing = has_changed(earlier, recent, seconds);
         let mut likely = if is_changing { recent } else { (recent + earlier) / 2.0 };
+
         let (last, seconds) = join_steps(&mut self.steps.iter().rev().copied(), MIN_SECONDS)?;
         let has_ended = last <= 0.0 && recent < earlier / 2.0;
         let has_jumped = has_ended || has_changed(likely, last, seconds);
@@ -126,6 +131,7 @@ impl RecentRequests {
         if has_jumped {
             likely = last;
         }
+
         Some(RateBeforeFault {
             low: low * (1.0 - MARGIN),
             likely,

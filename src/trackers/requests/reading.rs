@@ -161,6 +161,7 @@ impl Reading {
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
         let mut sent = snapshot.executed_commands.iter();
         let ping = CommandId::Ping.definition().name;
+
         Some(Self {
             processed: Processed {
                 is_primary: member.is_primary(),
@@ -217,6 +218,7 @@ impl Reading {
         let further_reads =
             connections + span.count(self.bytes_read, earlier.bytes_read) as f64 / SEGMENT_BYTES;
         let commands = self.commands.as_deref().zip(earlier.commands.as_deref());
+
         Growth {
             seconds: span.seconds,
             is_primary: self.processed.is_primary,
@@ -251,6 +253,7 @@ fn count_errors(
     if !now.is_complete() || !(before.is_complete() || span.was_reset) {
         return None;
     }
+
     let mut errors = BTreeMap::new();
     for (code, count) in now.iter() {
         let public = to_public_code(code);

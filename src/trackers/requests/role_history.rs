@@ -47,18 +47,21 @@ impl RoleHistory {
         let snapshot = member.snapshot.as_ref()?;
         let now = snapshot.queried_at;
         let clients = snapshot.unsigned("connected_clients").unwrap_or(0) as f64;
+
         let is_learning = self.baseline.add_measurement(rates, now);
         let level = Level::new(rates, clients, outside.elsewhere);
         let mut new_errors = old_errors.find_new_errors(rates, &self.baseline.commands, now);
         new_errors.limit_to(
             (level.errors - self.baseline.sum_old_codes(rates)).max(rates.failed_with_known_cause()),
         );
+
         let usual =
             self.baseline.usual().map(|usual| Level { refused_logins: outside.refused_logins, ..usual });
         let node = NodeRates { rates, new_errors, level, outside, baseline: &self.baseline, usual, limits };
         let is_lockout = self.lockout.update(&node, now);
         let found = node.find_level(is_lockout);
         self.stop = self.find_stop(level, now).filter(|_| member.owns_slots());
+
         let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
         if !outside.is_abnormal
             && !is_refusing
@@ -66,6 +69,7 @@ impl RoleHistory {
         {
             self.baseline.add_level(rates, level, now);
         }
+
         let Some((level, failure)) = found else {
             self.trouble_since = None;
             return None;
@@ -80,6 +84,7 @@ impl RoleHistory {
                 && now.seconds_since(stop.seen_at) < MAX_STOP_SECONDS;
             return lasts.then_some(stop);
         }
+
         let before = self.baseline.find_lowest()?;
         // In the first hour, all that the exporter has seen may have been a job. So the remaining requests must be almost none, and
         // far fewer than those of the other shards, unless these have fallen, too.

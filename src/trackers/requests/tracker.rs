@@ -66,14 +66,17 @@ impl RequestTracker {
         self.follow_failovers(changes);
         self.roles.retain(|id, _| view.member(*id).is_some());
         self.counters.retain(|id, _| view.member(*id).is_some());
+
         let usual_refusals = self.roles.values().filter_map(|role| role.baseline.usual_refused_logins());
         let refused_logins = usual_refusals.fold(0.0, f64::max);
         let is_any_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
+
         let replied = self.add_replies(view, limits);
         let owners = view.owners().filter_map(|owner| self.counters.get(&owner.id));
         let (load, failed_scripts) = owners.fold((0.0, 0.0), |sum, counters| {
             (sum.0 + counters.estimate_load(), sum.1 + counters.sum_failed_scripts())
         });
+
         for (member, signs) in view.members.iter().zip(conditions.signs) {
             let counters = self.counters.entry(member.id).or_default();
             let role = self.roles.entry(member.id).or_default();
@@ -82,6 +85,7 @@ impl RequestTracker {
                 conditions.losing.contains(&member.id) || (is_slow && (signs.is_slow || signs.has_stalled));
             let usual = role.baseline.usual();
             let is_impaired = loses_requests || is_slow;
+
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
             {
@@ -97,6 +101,7 @@ impl RequestTracker {
                 let errors = role.judge(member, &rates, &outside, &mut self.old_errors, limits);
                 counters.count_failures(errors);
             }
+
             let requests = &mut counters.requests;
             requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
             requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
@@ -104,8 +109,10 @@ impl RequestTracker {
                 (role.stop, is_impaired, loses_requests);
             requests.follow_refusals(view.polled_at);
         }
+
         self.find_failing_redirects(view, conditions, limits);
         self.measure_rates_before_faults(view, conditions);
+
         let mut all = Vec::with_capacity(view.members.len());
         for (member, has_replied) in view.members.iter().zip(replied) {
             let requests = self.counters.get(&member.id).map(|it| it.requests.clone()).unwrap_or_default();
@@ -125,11 +132,13 @@ impl RequestTracker {
         let activities = self.counters.values().filter_map(|counters| counters.activity);
         let handled =
             activities.fold([0.0; 2], |sum, [step, recent]| [sum[0] + step.handled, sum[1] + recent.handled]);
+
         for (id, counters) in &mut self.counters {
             let Some(mut activity) = counters.activity else { continue };
             let copies = counters.requests.recent.as_ref().map_or(0.0, |rates| rates.redirected_copies);
             activity.iter_mut().for_each(|activity| activity.moved -= copies);
             let elsewhere = is_complete.then(|| [0, 1].map(|index| handled[index] - activity[index].handled));
+
             let is_idle = conditions.idle_migration_ends.contains(id);
             let redirects = counters.redirects.update(
                 activity,
@@ -150,14 +159,17 @@ impl RequestTracker {
         let is_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
         let has_late_sign =
             is_locked_out || self.roles.values().any(|role| role.lockout.has_new_refusals(now));
+
         self.stuck_since = (is_blocked || has_late_sign).then(|| self.stuck_since.unwrap_or(now));
         let may_wait = self.stuck_since.is_some_and(|since| now.seconds_since(since) < MAX_WAITING_SECONDS);
+
         for (member, signs) in members {
             let (Some(counters), Some(role)) =
                 (self.counters.get_mut(&member.id), self.roles.get_mut(&member.id))
             else {
                 continue;
             };
+
             let of_others = may_wait.then_some(if is_blocked { Onset::Sudden } else { Onset::Gradual });
             match (find_onset(member, signs, counters, conditions).or(of_others), counters.step) {
                 (Some(onset), _) => role.recent.add_fault(onset, now),
@@ -171,6 +183,7 @@ impl RequestTracker {
                 }
                 (None, None) => {}
             }
+
             // The state files of earlier versions have only the usual rate.
             let stored = counters.requests.usual.map(|(rate, at)| RateBeforeFault::from_steady(rate, at));
             counters.requests.before_fault = role.recent.measure().or(stored);
@@ -182,12 +195,14 @@ impl RequestTracker {
         self.old_errors.update(view);
         let primaries = view.members.iter().filter(|member| member.is_primary());
         let libraries = primaries.filter_map(Member::count_function_libraries).max().unwrap_or(0);
+
         let mut replied = Vec::with_capacity(view.members.len());
         let mut lifetimes = Lifetimes::default();
         for member in &view.members {
             let counters = self.counters.entry(member.id).or_default();
             let role = self.roles.entry(member.id).or_default();
             counters.start_poll();
+
             let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
             replied.push(reply.is_some());
             let Some((snapshot, reading)) = reply else { continue };
@@ -196,6 +211,7 @@ impl RequestTracker {
             }
             counters.add_reply(snapshot, &reading, &role.baseline, limits);
         }
+
         self.old_errors.learn(lifetimes, view.polled_at);
         replied
     }
@@ -233,6 +249,7 @@ fn find_onset(
     if (signs.may_block_clients() && !is_listed_pause) || conditions.awaiting_clients.contains(&member.id) {
         return Some(Onset::Sudden);
     }
+
     let is_refusing = requests.latest.as_ref().is_some_and(|rates| rates.refused_by_state() > 0.0);
     let has_errors = is_refusing || requests.has_notable_errors() || counters.redirects.is_watching();
     (is_listed_pause || has_errors || requests.is_impaired).then_some(Onset::Gradual)

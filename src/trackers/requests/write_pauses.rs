@@ -62,6 +62,7 @@ impl Reading {
         if snapshot.text("paused_actions").is_some() || snapshot.text("shutdown_in_milliseconds").is_some() {
             return None;
         }
+
         let with_timeout = snapshot.unsigned("clients_in_timeout_table").unwrap_or(0);
         Some(Self {
             at,
@@ -118,12 +119,14 @@ impl PauseTracker {
     pub(crate) fn update(&mut self, view: &ClusterView) -> WritePauses {
         let mut pauses = WritePauses::default();
         let mut known = std::mem::take(&mut self.owners);
+
         for owner in view.owners() {
             let Some(snapshot) = owner.snapshot_with_info() else {
                 self.owners.extend(known.remove_entry(&owner.id));
                 continue;
             };
             let Some(now) = Reading::from_member(owner, view.polled_at) else { continue };
+
             let mut state = known.remove(&owner.id).unwrap_or_default();
             if state.readings.follow(snapshot) == Continuity::Restarted {
                 state = OwnerState { failure: state.failure, ..OwnerState::default() };
@@ -145,6 +148,7 @@ impl OwnerState {
         {
             self.planned_at = Some(now.at);
         }
+
         self.usual.take_if(|(_, at)| now.at.duration_since(*at) >= USUAL_TIME);
         let mut has_stopped = false;
         if let Some(before) = before {
@@ -155,6 +159,7 @@ impl OwnerState {
                 self.blocked_while_writing = now.blocked;
             }
         }
+
         let has_new_call = step
             .map_or(now.pause_calls, |(span, before)| span.count(now.pause_calls, before.pause_calls))
             > 0;
@@ -163,6 +168,7 @@ impl OwnerState {
             pauses.to_list.insert(id);
             pauses.to_watch.extend(is_likely.then_some(id));
         }
+
         let failure = self.failure.map(|(failure, _)| failure);
         let explained = if failure.is_some() { self.blocked_while_writing } else { self.count_usual() };
         if has_stopped && now.blocked > explained && self.pause.is_none() && !self.is_planned(now.at, now.at)
@@ -177,11 +183,13 @@ impl OwnerState {
         let Some(list) = self.new_list.take() else { return };
         self.failure = list.err().map(|failure| (failure, before.at));
         let Ok(clients) = list else { return };
+
         if clients.paused > 0 {
             let since = self.pause.map_or(before.at, |pause| pause.since);
             self.pause = Some(Pause { since, seen_at: before.at, clients });
             return;
         }
+
         // A client that is missing in the list may have timed out in a pause.
         let blocked =
             if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
@@ -205,6 +213,7 @@ impl OwnerState {
                 now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
             }
         };
+
         self.pause = goes_on.then_some(pause);
         if self.is_planned(pause.since, pause.seen_at) {
             return;

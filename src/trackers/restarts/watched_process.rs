@@ -109,6 +109,7 @@ impl WatchedProcess {
         self.last_seen = read_last_seen(view, member, snapshot);
         self.can_be_replaced |= snapshot.id().is_some();
         (self.was_polled_since, self.silence) = (false, Silence::default());
+
         let work = view.replying_node(member.id).and_then(Work::from_reply);
         if matches!(work, Some(Work::ReceivingSync | Work::Loading)) {
             self.memory.clear();
@@ -163,6 +164,7 @@ impl WatchedProcess {
         if snapshot.uptime_seconds().is_some_and(|uptime| uptime as f64 > unseen + MAX_OVERLAP) {
             return None;
         }
+
         let sign = if snapshot.server_version() != self.version.as_deref() {
             Some(RestartSign::NewVersion)
         } else if member.label != self.label {

@@ -45,6 +45,7 @@ impl Reading {
             let parts = field.without.iter().filter_map(|name| lines.unsigned(name));
             parts.fold(lines.unsigned(field.name).unwrap_or(0), u64::saturating_sub)
         });
+
         Some(Self {
             fields,
             errors: snapshot.error_counts.clone(),
@@ -67,6 +68,7 @@ impl Reading {
                 samples.push(Sample { signal: Signal::Field(index), value, time_ratio: None });
             }
         }
+
         let own =
             count_growth(self.own_refusals, earlier.own_refusals) + self.own_failures + earlier.own_failures;
         let mut errors = BTreeMap::<_, f64>::new();
@@ -95,6 +97,7 @@ pub(super) fn measure_commands(
         if now == before || (has_applied_writes && name.is_replicated()) {
             continue;
         }
+
         let [calls, micros] = [CallField::Calls, CallField::Micros]
             .map(|field| span.rate(now.count(field), before.count(field)).unwrap_or(0.0) as f32);
         let time = micros / 1e6;
@@ -102,6 +105,7 @@ pub(super) fn measure_commands(
         if is_notable && name.kind() == CommandKind::Overhead && may_be_own(name, calls) {
             continue;
         }
+
         if time >= NEGLIGIBLE * TIME.floor {
             samples.push(Sample {
                 signal: Signal::CommandTime(name.clone()),

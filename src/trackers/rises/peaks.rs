@@ -50,6 +50,7 @@ impl Peaks {
             });
             self.series.shrink_to_fit();
         }
+
         let oldest = self.starts.len() - 1;
         let min_age = MIN_AGE.min(MIN_AGE_RATIO * now.seconds_since(self.starts[oldest]));
         self.earlier = (1..=oldest)
@@ -73,6 +74,7 @@ impl Peaks {
                 self.next
             }
         };
+
         self.next = position + 1;
         let peaks = &mut self.series[position].peaks;
         peaks[0] = peaks[0].max(value);

@@ -67,11 +67,13 @@ impl RiseTracker {
         let mut disturbed = BTreeSet::new();
         let mut samples = Vec::new();
         self.nodes.retain(|id, _| view.member(*id).is_some());
+
         for (member, signs) in view.members.iter().zip(signs) {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
             node.follow_presence(member, signs, now);
             disturbed.extend((now < node.disturbed_until).then_some(&member.shard));
         }
+
         for member in &view.members {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
             node.rises.retain(|rise| now.duration_since(rise.at) <= SAME_TIME);
@@ -99,6 +101,7 @@ impl NodeNumbers {
         if has_new_role {
             *self = Self { rises: std::mem::take(&mut self.rises), ..Self::default() };
         }
+
         let has_restarted = self.readings.last().is_some()
             && member
                 .snapshot_with_info()
@@ -109,6 +112,7 @@ impl NodeNumbers {
         } else if self.is_away && !is_away {
             self.disturbed_until = now.plus(SAME_TIME);
         }
+
         (self.is_primary, self.is_away) = (Some(member.is_primary()), is_away);
     }
 
@@ -119,6 +123,7 @@ impl NodeNumbers {
         let Some((snapshot, reading)) = snapshot.zip(snapshot.and_then(Reading::from_snapshot)) else {
             return rises;
         };
+
         // A blocked server writes its reply long after the query.
         let at = snapshot.queried_at.plus(snapshot.response_time.unwrap_or_default());
         if let Some((span, earlier)) = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS)
@@ -127,6 +132,7 @@ impl NodeNumbers {
             reading.measure_since(&earlier, span, samples);
             compare(&mut self.peaks, samples, now, &mut rises);
         }
+
         if let Some(counts) = snapshot
             .command_counts
             .as_ref()

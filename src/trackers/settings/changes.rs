@@ -40,10 +40,12 @@ impl SettingTracker {
             }
             self.known.insert(member.id, now);
         }
+
         if self.known.len() > view.members.len() {
             self.known.retain(|id, _| view.member(*id).is_some());
             self.enlarged_buffers.retain(|id, _| view.member(*id).is_some());
         }
+
         for ([setting, before, now], nodes) in changes {
             self.events.push(Event::SettingChanged(SettingEvent { setting, before, now, nodes }));
         }

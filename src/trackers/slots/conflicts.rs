@@ -17,12 +17,14 @@ const MAX_POLLS: usize = 100;
 pub(crate) fn update_conflicts(conflicts: &mut SlotConflicts, view: &ClusterView) {
     conflicts.polls = (conflicts.polls + 1).min(MAX_POLLS);
     let mut previous = std::mem::take(&mut conflicts.pairs);
+
     let claims = view.members.iter().filter_map(|member| Some((member.id, member.claimed_slots()?)));
     let claims = claims.filter(|(_, slots)| !slots.is_disjoint(&view.coverage.conflicting));
     for [(first, first_slots), (second, second_slots)] in claims.array_combinations() {
         if first_slots.is_disjoint(second_slots) {
             continue;
         }
+
         let common = first_slots.intersection(second_slots);
         let mut sets = previous.remove(&(first, second)).unwrap_or_default();
         // A table of an earlier poll can keep a conflict, and confirms none.

@@ -71,6 +71,7 @@ impl GapTracker {
         for open in &mut self.open {
             open.add_evidence(view);
         }
+
         self.record.stalled = self.stalls.update(view, last, facts.loads, limits);
         for stalled in self.record.stalled.clone() {
             if let Some(since) = stalled.silent_since {
@@ -91,6 +92,7 @@ impl GapTracker {
             let is_before =
                 |gap: &Gap| gap.owner.as_ref() == Some(&restart.label) && gap.began_at > restart.last_seen.at;
             self.select_gaps(is_before).for_each(|gap| gap.is_confirmed = true);
+
             let Some(owner) = view.member(restart.node) else { continue };
             let is_observed =
                 view.polled_at.duration_since(restart.last_seen.at) <= interval * MAX_POLL_INTERVALS;
@@ -104,6 +106,7 @@ impl GapTracker {
                     .gaps
                     .iter()
                     .any(|gap| gap.overlaps(restart) && !gap.slots.is_disjoint(&owner.slots));
+
             if is_observed && has_kept_slots && !is_known {
                 self.record.add_gap(Gap {
                     slots: owner.slots.clone(),
@@ -134,6 +137,7 @@ impl GapTracker {
         if are_most_silent(view) {
             return;
         }
+
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let mut failing = vec![(None, GapReason::NoOwner, &unassigned)];
@@ -150,6 +154,7 @@ impl GapTracker {
                 None => {}
             }
         }
+
         self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
         if self
             .record
@@ -159,19 +164,23 @@ impl GapTracker {
         {
             Arc::make_mut(&mut self.record.gaps).remove(0);
         }
+
         if failing.len() == 1 && unassigned.is_empty() && self.open.is_empty() {
             return;
         }
+
         unknown.extend(failing.iter().filter_map(|(owner, ..)| owner.map(|owner| owner.id)));
         let serving = view.owners().filter(|owner| !unknown.contains(&owner.id));
         let served = SlotSet::union_of(serving.map(|owner| &owner.slots)).difference(&unassigned);
         self.close_gaps(&served);
+
         let mut counted = served;
         let known = SlotSet::union_of(self.open.iter().map(|open| &open.gap.slots));
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
             counted.insert_all(&slots);
             self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
+
             let slots = slots.difference(&known);
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {
@@ -188,6 +197,7 @@ impl GapTracker {
                 self.open.push(OpenGap { gap, uncovered_since: None });
             }
         }
+
         for OpenGap { gap, .. } in &mut self.open {
             let owner = gap.owner.as_ref().and_then(|label| view.member_by_label(label));
             let owner = owner.filter(|owner| owner.is_up() && gap.slots.is_subset(&owner.slots));

@@ -41,11 +41,13 @@ impl Dataset {
             was_empty: self.keys == 0,
             unexplained_fall_at: self.unexplained_fall_at.take(),
         });
+
         if snapshot.command_stats_at == Some(snapshot.queried_at) {
             self.unexplained_fall_at = None;
         } else if start.is_none() && member.owns_slots() && is_most_lost(self.keys, keys) {
             self.unexplained_fall_at = Some(now);
         }
+
         (self.has_aof, self.keys, self.keys_without_ttl) = (member.has_aof(), keys, keys_without_ttl);
         start
     }

@@ -30,9 +30,11 @@ pub(super) fn update(states: &mut BTreeMap<NodeId, AofState>, node: Node<'_>, no
         (None, Some(_)) => true,
         (_, None) => false,
     };
+
     if is_replaced {
         state.begun_at = Some(state.rewriting_since.take().unwrap_or(now));
     }
+
     let is_rewriting = node.text("aof_rewrite_in_progress") == Some("1");
     state.rewriting_since = is_rewriting.then(|| state.rewriting_since.unwrap_or(now));
 }

@@ -63,6 +63,7 @@ impl Reading {
             Some(count) => count > 1,
             None => snapshot.settings.is_err() && snapshot.text("valkey_version").is_some(),
         };
+
         Self {
             at,
             databases: databases.collect(),
@@ -110,6 +111,7 @@ impl Removal {
         let is_emptied = |(number, keys): &&(u32, Keys)| is_most_lost(keys.all, now.count_keys_in(*number));
         let emptied = add_up(before.databases.iter().filter(is_emptied));
         let fall = keys.all.saturating_sub(left);
+
         Self {
             from: before.at,
             to: now.at,

@@ -101,10 +101,12 @@ impl MoveTracker {
                 self.holders.insert(event.id, Holder { has_failed: false, ..holder });
             }
         }
+
         self.detect_moves(view, migrations);
         for owner in view.owners() {
             self.update_holder(view, owner, &mut to_count);
         }
+
         for mut moved in std::mem::take(&mut self.moves) {
             let age = view.polled_at.seconds_since(moved.loss.seen_at);
             match self.count_arrived(&mut moved, view, &mut to_count) {
@@ -120,6 +122,7 @@ impl MoveTracker {
                 _ => self.moves.push(moved),
             }
         }
+
         for mut open in std::mem::take(&mut self.losses) {
             let slots = &open.loss.slots;
             let counted =
@@ -128,6 +131,7 @@ impl MoveTracker {
                 self.losses.push(open);
             }
         }
+
         (self.losses.iter().map(|open| open.loss.clone()).collect(), to_count)
     }
 
@@ -162,9 +166,11 @@ impl MoveTracker {
             };
             left.extend(released.intersection(&view.coverage.covered).non_empty().map(|slots| (*id, slots)));
         }
+
         for (id, slots) in left {
             self.add_move(view, id, slots);
         }
+
         self.holders.retain(|_, holder| !holder.slots.is_empty());
         self.counted_totals.retain(|id, _| view.member(*id).is_some());
     }
@@ -175,11 +181,13 @@ impl MoveTracker {
         let kept = holder.slots.difference(&slots);
         let unseen = now.seconds_since(holder.replied_at);
         let is_back = view.member(id).is_some_and(|old| old.info().is_some());
+
         // A node without slots may have been its replica.
         let is_without_keys = holder.has_failed
             && !holder.was_migrating
             && !is_back
             && owners_of(view, &slots).all(|new| self.holders.contains_key(&new.id));
+
         let is_same = |moved: &Move| {
             moved.loss.old_owner == id && now.seconds_since(moved.loss.seen_at) < MAX_MOVE_TIME
         };
@@ -202,6 +210,7 @@ impl MoveTracker {
             unchanged_polls: 0,
             uncounted: SlotSet::new(),
         });
+
         let outside_kept = holder.keys.remaining_after(unseen).saturating_sub(self.sum_counts(&kept));
         let is_all = kept.is_empty() && !holder.is_total_outdated;
         let keys = if is_all { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
@@ -209,6 +218,7 @@ impl MoveTracker {
         moved.loss.slots = moved.loss.slots.union(&slots);
         (moved.unchanged_polls, moved.uncounted) = (0, moved.loss.slots.clone());
         self.moves.extend(Some(moved).filter(|_| holder.has_failed || unseen < MAX_COMPARED_TIME));
+
         if let Some(holder) = self.holders.get_mut(&id) {
             holder.slots = kept;
             holder.is_total_outdated |= !is_without_keys && !is_back;
@@ -223,16 +233,19 @@ impl MoveTracker {
     ) -> Option<()> {
         let snapshot = owner.snapshot.as_ref()?;
         let total = count_keys(owner)?;
+
         if let Ok(count) = &snapshot.full_key_count {
             self.store_count(&count.slots.intersection(&owner.slots), &count.keys_by_slot);
             // Keys may have been written during the count.
             let uncounted = count_first_database(snapshot).saturating_sub(count.total_keys);
             self.counted_totals.insert(owner.id, total.saturating_sub(uncounted));
         }
+
         // It has twice as many keys as were counted.
         if self.counted_totals.get(&owner.id).is_some_and(|counted| is_loss(total, *counted)) {
             to_count.insert(owner.id);
         }
+
         // It has released slots that nobody owns yet, or claims those of the replica that replaced it.
         let last = self.holders.get(&owner.id).filter(|holder| holder.slots != owner.slots);
         if last.is_some_and(|holder| !holder.slots.difference(&owner.slots).is_empty())
@@ -240,6 +253,7 @@ impl MoveTracker {
         {
             return None;
         }
+
         let holder = Holder {
             label: owner.label.clone(),
             shard: owner.shard.clone(),
@@ -260,9 +274,11 @@ impl MoveTracker {
             moved.uncounted = moved.uncounted.difference(slots);
         }
         self.losses.iter_mut().for_each(|open| open.add_count(slots));
+
         if self.counts.is_empty() && keys_by_slot.iter().all(|(_, keys)| *keys == 0) {
             return;
         }
+
         self.counts.resize(SLOT_COUNT.into(), 0);
         slots.iter().for_each(|slot| self.counts[usize::from(slot)] = 0);
         for (slot, keys) in keys_by_slot.iter().filter(|(slot, _)| slots.contains(*slot)) {
@@ -285,6 +301,7 @@ impl MoveTracker {
             in_first_database =
                 in_first_database.saturating_add(count_first_database(owner.snapshot.as_ref()?));
         }
+
         let highest = moved.add_totals(totals);
         if moved.unchanged_polls < SETTLED_POLLS
             || moved.loss.keys_before < MIN_LOST_KEYS
@@ -295,12 +312,14 @@ impl MoveTracker {
         if moved.is_without_keys {
             return Some(0);
         }
+
         if moved.uncounted.is_empty() {
             // Keys of other databases are not counted, nor those that clients have deleted since.
             return Some(
                 self.sum_counts(&moved.loss.slots).saturating_add(highest.saturating_sub(in_first_database)),
             );
         }
+
         // The old owner may have kept the keys.
         to_count.extend((moved.unchanged_polls == SETTLED_POLLS).then_some(moved.loss.old_owner));
         to_count.extend(owners_of(view, &moved.uncounted).map(|owner| owner.id));

@@ -50,12 +50,14 @@ impl OpenLoss {
     ) -> bool {
         let owners = Vec::from_iter(view.owners().filter(|owner| !owner.slots.is_disjoint(&self.loss.slots)));
         self.add_totals(&owners);
+
         if let Some(counted) = counted
             && self.uncounted.take_if(|(slots, _)| slots.is_empty()).is_some()
         {
             self.keys = subtract(counted, 0);
             return self.is_most_lost();
         }
+
         if view.polled_at.seconds_since(self.loss.seen_at) >= MAX_LOSS_AGE {
             return false;
         }
@@ -63,6 +65,7 @@ impl OpenLoss {
             self.uncounted = None;
             return true;
         }
+
         let (slots, since) = self.uncounted.get_or_insert_with(|| (self.loss.slots.clone(), view.polled_at));
         to_count.extend(owners.iter().filter(|owner| !owner.slots.is_disjoint(slots)).map(|owner| owner.id));
         counted.is_some() && view.polled_at.seconds_since(*since) < MAX_COUNT_TIME

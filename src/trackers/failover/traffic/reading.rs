@@ -42,6 +42,7 @@ impl Reading {
             ["keyspace_hits", "keyspace_misses"].map(|key| snapshot.unsigned(key).unwrap_or(0));
         let cluster_info = member.cluster_info()?;
         let peers = cluster_info.known_nodes.saturating_sub(1).max(1);
+
         Some(Self {
             published: cluster_info.sum_lines(&["cluster_stats_messages_publish_sent"]) / peers,
             at: snapshot.queried_at,
@@ -60,11 +61,13 @@ impl Reading {
         if self.slots != earlier.slots {
             return None;
         }
+
         let rate = |now, before| span.rate(now, before);
         let exporter = count_growth(self.exporter_commands, earlier.exporter_commands) as f64 / span.seconds;
         let replicas = self.replicas as f64 * COMMANDS_OF_REPLICA;
         let processed = (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0);
         let successful = self.successful.zip(earlier.successful).and_then(|(now, before)| rate(now, before));
+
         Some(Rates {
             commands: successful.unwrap_or(processed),
             lookups: rate(self.lookups, earlier.lookups)?,

@@ -47,6 +47,7 @@ pub(super) fn find_cause(before: &Memory, during: &[Memory], known: EvictionCaus
     if now.measure_data() as f64 >= before.measure_data() as f64 * KEPT_DATA {
         return EvictionCause::LargerValues;
     }
+
     let lost = before.measure_data().saturating_sub(now.measure_data());
     // Each cause with the bytes that it has taken from the data.
     let mut causes = Vec::new();
@@ -59,10 +60,12 @@ pub(super) fn find_cause(before: &Memory, during: &[Memory], known: EvictionCaus
         let earlier = before.maxmemory.filter(|earlier| *earlier > maxmemory);
         causes.push((before.counted.saturating_sub(maxmemory), EvictionCause::Limit { maxmemory, earlier }));
     }
+
     let largest = causes.into_iter().max_by_key(|(bytes, _)| *bytes);
     if let Some((_, cause)) = largest.filter(|(bytes, _)| *bytes >= lost / 2) {
         return cause;
     }
+
     let client = during.iter().map(|poll| poll.largest_client).max().unwrap_or(0);
     let had_burst = client / CLIENT_GROWTH > before.largest_client && client >= lost / MAX_CLIENTS;
     match known {

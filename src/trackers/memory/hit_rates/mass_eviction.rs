@@ -56,17 +56,20 @@ impl EvictionWatch {
         // A cache that evicts all the time can also lose keys to a flush or to a reshard.
         let evicted = self.samples.last().map_or(0.0, |last| (last.keys - keys).clamp(0.0, evicted));
         self.samples.push(Sample { at: now, keys, evicted, memory: Memory::from_node(primary) });
+
         if !self.is_ongoing {
             self.drop_samples_before_fall(now);
             self.recent.take_if(|(loss, at)| {
                 now.seconds_since(*at) > RECENT_SECONDS || keys >= loss.keys as f32 * REFILLED
             });
         }
+
         self.measure_loss(primary, now);
         let (loss, at) = self.recent.as_ref().filter(|_| self.is_ongoing)?;
         if now.seconds_since(*at) < END.1 {
             return None;
         }
+
         self.is_ongoing = false;
         self.samples.drain(..self.samples.len() - 1);
         Some(loss.clone())
@@ -95,17 +98,20 @@ impl EvictionWatch {
     fn measure_loss(&mut self, primary: Node<'_>, now: MonotonicTime) {
         let [before, during @ ..] = &self.samples[..] else { return };
         let Some(last) = during.last().filter(|_| before.keys >= MIN_KEYS) else { return };
+
         let evicted: f32 = during.iter().map(|sample| sample.evicted).sum();
         let share = evicted.min(before.keys - last.keys) / before.keys;
         if share < MIN_SHARE {
             return;
         }
+
         if !std::mem::replace(&mut self.is_ongoing, true) {
             let node = primary.member.id;
             let label = Arc::clone(&primary.member.label);
             let cause = EvictionCause::Unknown;
             self.recent = Some((MassEviction { node, label, keys: before.keys as u64, share, cause }, now));
         }
+
         let Some((loss, at)) = &mut self.recent else { return };
         if share >= loss.share + END.0 {
             (loss.share, *at) = (share, now);

@@ -58,6 +58,7 @@ pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bo
             break;
         }
         recent = recent.plus(*step);
+
         let may_count = match has_lost_keys {
             true => recent.covers(MIN_SECONDS_AFTER_LOSS),
             false => recent.covers(MIN_SECONDS) && recent.evicted > 0.0,
@@ -71,6 +72,7 @@ pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bo
             best = Some(found);
         }
     }
+
     best.filter(|best| {
         let before = sum_past(earlier, &steps[..best.start], best.recent.seconds);
         best.difference >= MIN_DIFFERENCE * measure_dispersion(steps) && is_harmful(best, before)

@@ -90,9 +90,11 @@ impl Series {
         if self.steps.is_empty() {
             self.earlier = self.usual;
         }
+
         let ended = primary.and_then(|primary| self.evictions.add_poll(primary, counts.evicted, now));
         self.current = self.current.plus(self.leave_out_burst(counts));
         primary?;
+
         self.end_step(now);
         if let Some((decrease, loss)) = self.decrease.as_mut().zip(self.evictions.recent()) {
             (decrease.lost_keys, decrease.cause) = (Some(loss.share), loss.cause);
@@ -118,11 +120,13 @@ impl Series {
         if !self.current.covers(if is_urgent { SHORT_STEP_SECONDS } else { STEP_SECONDS }) {
             return;
         }
+
         if self.steps.len() == MAX_STEPS {
             self.steps.remove(0);
             self.earlier = Counts::default();
         }
         self.steps.push(std::mem::take(&mut self.current));
+
         match self.decrease {
             Some(decrease) => self.follow_decrease(decrease, now),
             None => self.look_for_decrease(now),
@@ -144,8 +148,10 @@ impl Series {
     fn look_for_decrease(&mut self, now: MonotonicTime) {
         let (past, _) = Counts::sum_newest(&self.steps, |sum| sum.covers(MIN_SECONDS));
         self.usual = sum_past(self.earlier, past, USUAL_SECONDS);
+
         let has_lost_keys = self.evictions.recent().is_some();
         let Some(found) = find_decrease(self.earlier, &self.steps, has_lost_keys) else { return };
+
         let min_reads =
             16.0 * measure_dispersion(&self.steps) as f32 / (found.usual - found.hit_rate).powi(2);
         self.steps.drain(..found.start);
@@ -153,6 +159,7 @@ impl Series {
         let seconds: f32 = self.steps.iter().map(|step| step.seconds).sum();
         // The first low step also has reads and evictions of the time before the decrease.
         self.steps.drain(..usize::from(self.steps.len() > 1));
+
         let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
         let since = now.minus(std::time::Duration::from_secs(seconds as u64));
         let usual = found.usual;

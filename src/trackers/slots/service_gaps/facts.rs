@@ -103,6 +103,7 @@ impl ServiceRecord {
             let polled = gaps.extract_if(.., |gap| is_own(gap) && gap.began_at >= since && is_explained(gap));
             uncovered = polled.map(|gap| gap.uncovered).max().unwrap_or_default();
         }
+
         for &(began_at, seconds) in &stalled.long {
             let is_touched = |gap: &Gap| {
                 began_at.seconds_since(gap.began_at) < gap.seconds + MIN_SERVICE
@@ -122,6 +123,7 @@ impl ServiceRecord {
                     brief_seconds: 0.0,
                 }),
             }
+
             // The slow log can show a stall late.
             Arc::make_mut(&mut self.gaps).sort_by_key(|gap| gap.began_at.plus(gap.duration()));
         }

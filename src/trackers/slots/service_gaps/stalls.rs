@@ -41,6 +41,7 @@ impl OwnerStalls {
         let elapsed = if view.is_blind() { 0.0 } else { view.polled_at.seconds_since(last.polled_at) };
         let earlier = std::mem::take(&mut self.silent);
         let mut all = Vec::new();
+
         for (owner, load) in view.members.iter().zip(loads).filter(|(member, _)| member.owns_slots()) {
             let silence = earlier.get(&owner.id).copied();
             if owner.info().is_none() {
@@ -49,16 +50,19 @@ impl OwnerStalls {
                 self.silent.insert(owner.id, Silence { since, seconds: seconds + elapsed });
                 continue;
             }
+
             let stalls = Vec::from_iter(load.new_stalls.iter().filter(|stall| stall.before > watching_since));
             if stalls.is_empty() || !last.member(owner.id).is_some_and(Member::owns_slots) {
                 continue;
             }
+
             // A short stall does not show that the node was blocked during a long silence.
             let silence = silence.filter(|silence| {
                 let blocked: f64 =
                     stalls.iter().filter(|it| it.before > silence.since).map(|it| it.seconds).sum();
                 blocked * 2.0 > last.polled_at.seconds_since(silence.since)
             });
+
             let long = stalls.iter().filter(|it| it.seconds >= MIN_GAP.max(limits.node_response_seconds));
             all.push(StalledOwner {
                 owner: owner.label.clone(),
