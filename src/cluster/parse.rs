@@ -79,6 +79,7 @@ pub fn parse_replies_with_cause(
             cache.setting_layouts.parse_info(target, text)
         })
     });
+
     let counts = replies.slot_key_counts.iter();
     let mut snapshot = NodeSnapshot {
         target: replies.target.clone(),
@@ -134,6 +135,7 @@ pub fn parse_replies_with_cause(
         denied_commands: list_denied_commands(replies),
         info,
     };
+
     if let Some(previous) = previous {
         add_previous_results(&mut snapshot, previous);
     }
@@ -159,6 +161,7 @@ pub fn add_growing_replies(
         ..first.clone()
     };
     let are_reused = [reuse_table(&mut snapshot, first), reuse(&mut snapshot.bus_links, &first.bus_links)];
+
     let executed = parser.list_executed_commands();
     let denied = list_denied_commands(replies);
     for (command, _) in
@@ -170,6 +173,7 @@ pub fn add_growing_replies(
         snapshot.denied_commands.retain(|it| it.command != name);
         snapshot.denied_commands.extend(denied.iter().filter(|it| it.command == name).cloned());
     }
+
     let error = find_query_error(replies, error_cause, &snapshot, Some(first));
     snapshot.error_cause = error.as_ref().map(|it| it.cause);
     snapshot.query_result = error.map_or(Ok(()), |it| Err(it.error));
@@ -204,15 +208,18 @@ fn parse_command_stats(
 fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     let table = reuse_table(snapshot, previous);
     let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
+
     let settings = reuse(&mut snapshot.settings, &previous.settings);
     if settings {
         snapshot.setting_index.clone_from(&previous.setting_index);
     }
+
     let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
     if stats {
         snapshot.command_stats_at = previous.command_stats_at;
         snapshot.command_counts.clone_from(&previous.command_counts);
     }
+
     let users = reuse(&mut snapshot.user_names, &previous.user_names);
     let reused = [table, links, settings, stats, users];
     for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip(reused) {
@@ -328,6 +335,7 @@ fn find_query_error(
     if let Some(error) = &replies.error {
         return Some(error.clone().with_cause(released_texts::find_cause(error, error_cause)));
     }
+
     let required = [
         (CommandId::Info, snapshot.info.as_ref().err()),
         (CommandId::ClusterInfo, snapshot.cluster_info.as_ref().err()),
@@ -338,6 +346,7 @@ fn find_query_error(
         let command = command.definition().args.join(" ");
         return Some(QueryError::Protocol(format!("{command}: {error}")).into());
     };
+
     let error = match replies.reply_to(command).map(|found| &*found.reply) {
         Some(Reply::Error { code, text }) => ClassifiedError::from_error_reply(code, text),
         // The command was not sent this time, and its error is that of the previous poll.

@@ -68,11 +68,13 @@ impl FromStr for Address {
             Ok(port) if port > 0 => port,
             _ => return Err(AddressError::BadPort),
         };
+
         if let Some(v6) = host.strip_prefix('[') {
             let v6 = v6.strip_suffix(']').ok_or(AddressError::BadHost)?;
             v6.parse::<Ipv6Addr>().map_err(|_| AddressError::BadHost)?;
             return Ok(Self::new(v6, port));
         }
+
         if host.is_empty() || !host.chars().all(|c| c.is_alphanumeric() || ".-_".contains(c)) {
             return Err(AddressError::BadHost);
         }

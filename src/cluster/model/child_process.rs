@@ -87,6 +87,7 @@ fn is_sending_slots(view: &ClusterView, node: Node<'_>, open: &OpenMigration) ->
     };
     let age = open.started_at.map_or(0.0, |at| view.polled_at.seconds_since(at));
     let has_sent = open.slots.is_empty() && open.progressed_at > open.started_at;
+
     open.mechanism == MigrationMechanism::Atomic
         && is_source
         && node.text("slot_migration_fork_in_progress").is_none()

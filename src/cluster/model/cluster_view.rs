@@ -212,6 +212,7 @@ impl ClusterView {
         let latest =
             serving.clone().filter(|(_, it)| it.was_promoted()).max_by_key(|(_, it)| it.config_epoch);
         let by_shard = BTreeMap::from_iter(serving.rev().map(|(index, owner)| (&owner.shard, index)));
+
         let mut successors = Vec::with_capacity(self.members.len());
         for failed in &self.members {
             let guess = latest.filter(|(_, owner)| (1..owner.config_epoch).contains(&failed.config_epoch));
@@ -377,6 +378,7 @@ pub fn calls_old_address(view: &ClusterView, replica: &Member, primary: &Member)
     else {
         return false;
     };
+
     let are_ips = [&listed.host, &called.host].iter().all(|host| host.parse::<IpAddr>().is_ok());
     // With TLS, replication can use another port than the node table shows.
     let has_one_port = !view.facts.uses_tls

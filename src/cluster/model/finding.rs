@@ -63,6 +63,7 @@ impl CheckState {
                 Self::Unknown(_) | Self::NotApplicable(_) => without_result = without_result.or(Some(state)),
             }
         }
+
         match without_result {
             Some(state) if findings.is_empty() && !is_any_clear => state,
             _ => Self::from_findings(findings),

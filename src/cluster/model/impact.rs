@@ -100,6 +100,7 @@ impl fmt::Display for Impact {
                 );
             }
         };
+
         let Some(commands) = self.commands else {
             return write!(f, "Commands on {slots} of the slots {effect}");
         };

@@ -224,6 +224,7 @@ mod tests {
             assert_eq!(with_layout, parsed, "{text:?}");
             assert_eq!(with_layout.text("last"), Some("a:b"));
         }
+
         let other = [
             String::new(),
             first.replace("slaves", "slave0"),

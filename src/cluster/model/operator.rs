@@ -84,6 +84,7 @@ impl Operator {
                     .to_owned(),
             );
         }
+
         let mut text = match &self.username {
             Some(name) => format!("To log in, put the password of the user `{name}` into `REDISCLI_AUTH`"),
             None if self.needs_login => {
@@ -93,6 +94,7 @@ impl Operator {
             }
             None => return None,
         };
+
         // A variable of the shell may not reach a program that another one starts.
         if self.redis_cli.is_some() || self.exporter.is_some() {
             text +=

@@ -48,6 +48,7 @@ impl Feature {
             Self::HiddenForeignKeys => (Some((8, 4)), None),
             Self::KindsOfSlotStats => (Some((8, 6)), None),
         };
+
         let (version, since) = match info.text("valkey_version") {
             Some(version) => (version, since_valkey),
             None => (info.text("redis_version")?, since_redis),

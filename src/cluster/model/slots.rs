@@ -191,6 +191,7 @@ impl SlotSet {
         if self.is_subset(other) {
             return self.clone();
         }
+
         let mut bits = Bits::NONE;
         self.list_common_words(other)
             .for_each(|index| bits.set_word(index, self.0.words[index] & other.0.words[index]));
@@ -203,6 +204,7 @@ impl SlotSet {
         if self.is_subset(other) {
             return Self::new();
         }
+
         let mut rest = self.clone();
         if !self.is_disjoint(other) {
             let bits = Arc::make_mut(&mut rest.0);

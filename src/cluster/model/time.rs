@@ -151,13 +151,16 @@ fn date_from_days(days: u64) -> (u64, u64, u64) {
     // If a year begins on 1 March, the leap day is its last day. Any 400 of these years have the same number of days.
     const CYCLE: u64 = 146_097;
     const MARCH_OF_YEAR_0: u64 = 719_468;
+
     let days = days + MARCH_OF_YEAR_0;
     let cycle = days / CYCLE;
     let day = days % CYCLE;
+
     // One day less for each leap day before it makes all years 365 days long. Every 4th year has a leap day, but not
     // every 100th, but every 400th.
     let year = (day - day / 1460 + day / 36_524 - day / (CYCLE - 1)) / 365;
     let day = day - (365 * year + year / 4 - year / 100);
+
     // From March on, the lengths of months repeat: 31, 30, 31, 30, 31 days, which is 153 days in five months.
     let month = (5 * day + 2) / 153;
     let day = day - (153 * month + 2) / 5 + 1;

@@ -19,6 +19,7 @@ pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
         if !flags.contains('b') {
             continue;
         }
+
         let command = field("cmd=").split('|').next();
         // No command blocks inside MULTI.
         match flags.contains('x') || NEVER_BLOCKING.split(' ').any(|name| Some(name) == command) {

@@ -155,11 +155,13 @@ mod tests {
         let a = layouts.parse_info(&target(1), "x:1\r\ny:2\r\n");
         let b = layouts.parse_info(&target(2), "x:3\r\ny:4\r\n");
         assert!(Arc::ptr_eq(a.layout(), b.layout()));
+
         layouts.remove_unused();
         let changed = layouts.parse_info(&target(1), "x:1\r\nz:2\r\n");
         assert_eq!(changed.text("z"), Some("2"));
         let same = layouts.parse_info(&target(1), "x:1\r\nz:5\r\n");
         assert!(Arc::ptr_eq(changed.layout(), same.layout()));
+
         drop((a, b, changed, same));
         layouts.remove_unused();
         layouts.remove_unused();

@@ -50,6 +50,7 @@ fn name_redirected_client(line: &str) -> Option<String> {
     {
         return None;
     }
+
     let host = shorten(field("addr=")?.rsplit_once(':')?.0);
     Some(match ["name=", "lib-name="].map(|key| field(key).unwrap_or_default()) {
         ["", ""] => host,

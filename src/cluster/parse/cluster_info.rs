@@ -15,6 +15,7 @@ pub(super) fn parse_cluster_info(
     let text = reply.text().ok_or_else(|| ParseError::new("a bulk reply of text", "CLUSTER INFO"))?;
     let fields = parse_lines(text);
     let state = fields.text(STATE).ok_or_else(|| ParseError::new("a line", STATE))?;
+
     Ok(ClusterInfo {
         state_ok: state == "ok",
         known_nodes: required_number(&fields, "cluster_known_nodes")?,

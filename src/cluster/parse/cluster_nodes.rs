@@ -45,6 +45,7 @@ impl<'a> NodeLine<'a> {
     fn split(line: &'a [u8]) -> Option<Self> {
         let ends = find_spaces(line);
         let column = |number| find_column(line, &ends, number);
+
         let id = column(0)?;
         let address = column(1)?;
         let flags = column(2)?;
@@ -53,6 +54,7 @@ impl<'a> NodeLine<'a> {
         let pong = column(5)?;
         let epoch = column(6)?;
         let link = column(7)?;
+
         let head = &line[..ends[3]];
         let (myself, flags) = match flags.strip_prefix(MYSELF) {
             Some(others) => (true, others.strip_prefix(b",").unwrap_or(others)),
@@ -130,6 +132,7 @@ fn find_spaces(line: &[u8]) -> [usize; 8] {
             *position = index * WORD + space;
         }
     }
+
     let rest = rest.iter().enumerate().filter(|(_, byte)| **byte == b' ');
     next_end.zip(rest).for_each(|(position, (index, _))| *position = words.len() * WORD + index);
     ends
@@ -153,6 +156,7 @@ pub(super) fn parse_cluster_nodes(
     let mut disconnected_peers = Vec::new();
     let mut last_pongs = Vec::new();
     let mut receives_pongs = None;
+
     for (number, line) in split_lines(text) {
         let line = split_columns(number, line)?;
         fingerprint = fingerprint.wrapping_add(line.hash());
@@ -161,6 +165,7 @@ pub(super) fn parse_cluster_nodes(
         } else if !line.connected {
             disconnected_peers.push(parse_id(number, line.id)?);
         }
+
         let has_pong = line.pong.iter().any(|digit| *digit != b'0');
         if !line.myself && (line.connected || has_pong) {
             receives_pongs = Some(receives_pongs == Some(true) || has_pong);
@@ -169,6 +174,7 @@ pub(super) fn parse_cluster_nodes(
             last_pongs.push((parse_id(number, line.id)?, line.last_pong()));
         }
     }
+
     let (myself, open_slots) =
         own.ok_or_else(|| ParseError::new("a line flagged myself", "CLUSTER NODES"))?;
     let table = match tables.get(&fingerprint) {
@@ -178,6 +184,7 @@ pub(super) fn parse_cluster_nodes(
             tables.insert(fingerprint, table)
         }
     };
+
     disconnected_peers.sort_unstable();
     last_pongs.sort_unstable();
     disconnected_peers.shrink_to_fit();
@@ -228,6 +235,7 @@ fn parse_table(text: &[u8], fingerprint: u64, other: Option<&NodeTable>) -> Resu
     }
     rows.sort_by_cached_key(|row: &NodeRow| row.id);
     rows.dedup_by_key(|row| row.id);
+
     let mut hash = fixed_hasher();
     for row in rows.iter().filter(|row| !row.slots.is_empty()) {
         hash.write(row.id.bytes());

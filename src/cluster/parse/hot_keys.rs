@@ -68,8 +68,10 @@ mod tests {
             let keys = parse(&reply).into_iter().map(|key| (key.name, key.load));
             assert_eq!(keys.collect::<Vec<_>>(), expected);
         }
+
         let sampled = redis.replacen("*4\r\n", "*6\r\n$12\r\nsample-ratio\r\n:2\r\n", 1);
         assert_eq!(parse(&sampled)[1].load, KeyLoad::CpuRatio(0.5));
+
         let valkey = "*1\r\n*6\r\n$3\r\nkey\r\n$2\r\nk1\r\n$2\r\ndb\r\n:0\r\n$3\r\nqps\r\n:120\r\n";
         assert_eq!(parse(valkey), [HotKey { name: "k1".to_owned(), load: KeyLoad::PerSecond(120.0) }]);
         assert_eq!([parse("*-1\r\n"), parse("*0\r\n")], [vec![], vec![]]);

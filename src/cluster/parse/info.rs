@@ -56,6 +56,7 @@ pub(super) fn parse_replication(info: &Info) -> Result<Replication, ParseError> 
         Role::Primary => info.unsigned("master_repl_offset"),
         Role::Replica => info.unsigned("slave_repl_offset"),
     };
+
     // Some services hide the value, and not the line.
     let status = info
         .text("master_link_status")
@@ -68,6 +69,7 @@ pub(super) fn parse_replication(info: &Info) -> Result<Replication, ParseError> 
         down_seconds: info.unsigned(DOWN_SINCE),
         has_never_been_up: info.text(DOWN_SINCE) == Some("-1"),
     });
+
     Ok(Replication {
         role,
         replid: info.text("master_replid").unwrap_or_default().to_owned(),

@@ -11,6 +11,7 @@ pub(super) fn explain_error(failure: ClassifiedError, snapshot: &NodeSnapshot) -
     if snapshot.cluster_nodes.is_ok() || failure.cause != ErrorCause::Other {
         return failure;
     }
+
     let has_proxy_section = snapshot.info.as_ref().is_ok_and(|info| info.has_section("Proxy"));
     let (cause, kind) = match snapshot.text("redis_mode").or(snapshot.text("server_mode")) {
         Some("sentinel") => (ErrorCause::Sentinel, "this is a Sentinel"),

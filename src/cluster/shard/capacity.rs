@@ -100,6 +100,7 @@ pub struct Weakness {
 pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
     let primary = view.primary_of(replica).filter(|primary| primary.is_up() && primary.is_primary());
     let mut weaknesses = Vec::from_iter(find_lack_of_memory(view, replica, primary));
+
     let mut texts = Vec::new();
     if replica.has_failed_to_save() && !primary.is_some_and(Member::has_failed_to_save) {
         texts.push(format!("The last save of {replica} has failed, so it can refuse writes as a primary."));
@@ -111,6 +112,7 @@ pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
             texts.push(format!("{replica} would refuse all keys until all slots are served."));
         }
     }
+
     weaknesses.extend(texts.into_iter().map(|text| Weakness { loses_keys: false, text }));
     weaknesses
 }
@@ -137,6 +139,7 @@ fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Me
     if !own.is_overfull(usual) && !has_other_policy {
         return None;
     }
+
     let text = format!(
         "{replica} uses {} and has a maxmemory of {}, so as a primary it would {}.",
         format_bytes(own.used),

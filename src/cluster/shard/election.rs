@@ -55,11 +55,13 @@ pub fn is_missed_by_primary(view: &ClusterView, replica: &Member) -> bool {
     let Some((primary, replication)) = primary.zip(primary.and_then(Member::replication)) else {
         return false;
     };
+
     // Some services hide the lines of the replicas.
     let connected = primary.info().and_then(|info| info.unsigned("connected_slaves"));
     if !view.facts.shows_replicas || connected != Some(replication.replicas.len() as u64) {
         return false;
     }
+
     let online = replication.replicas.iter().filter(|line| line.state == "online").count();
     let mut likely =
         Vec::from_iter(replicas_of(view, primary).filter(|node| node.link().is_none_or(|link| link.up)));
@@ -89,6 +91,7 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
         let why = "cluster-replica-no-failover is set";
         return Some(PromotionBlocker::new(situation::FAILOVER_IS_DISABLED, why));
     }
+
     if replica.is_failed {
         let why = match replica.is_up() {
             true => "its peers cannot reach it",
@@ -105,11 +108,13 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
         let why = format!("it does not answer and {peers} it");
         return (suspects > 0).then(|| PromotionBlocker::new("replica_does_not_reply", why));
     }
+
     let has_failed = view.primary_of(replica).is_some_and(|primary| primary.is_failed);
     let outdated_epoch = has_failed.then(|| describe_outdated_epoch(view, replica)).flatten();
     if let Some(why) = describe_missing_votes(view, replica).or(outdated_epoch) {
         return Some(PromotionBlocker::new("replica_gets_no_votes", why));
     }
+
     let replication = replica.replication()?;
     let link = replication.link.as_ref()?;
     // The servers can elect it, but that loses all keys.
@@ -119,6 +124,7 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
             "it has not synced since it came from another shard",
         ));
     }
+
     // Before its first sync a replica reports an offset of -1, 0 or 1, depending on the version. So does a replica that
     // synced an empty primary, but it also reports since when its link has been down.
     if !link.up && link.down_seconds.is_none() && replication.offset.is_none_or(|offset| offset <= 1) {
@@ -136,6 +142,7 @@ fn stale_data_reason(view: &ClusterView, replica: &Member, link: &PrimaryLink) -
     if factor > 0.0 && link.has_never_been_up {
         return Some("it has not synced with its primary since it was started or demoted".to_owned());
     }
+
     let ping_period = setting("repl-ping-replica-period").unwrap_or(10.0);
     let since_last_io = if link.up { link.last_io_seconds } else { link.down_seconds };
     let age = Some(since_last_io? as f64).filter(|age| *age > ping_period)?;
@@ -154,6 +161,7 @@ pub fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Option<St
     // Its own primary has no vote when it has failed.
     let votes = Votes::from_all(view).without(|id| Some(id) == replica.primary);
     let linked = votes.count() - votes.count_among(lost);
+
     // A voter that is down is a finding of its own.
     let mut lost_voters = lost.iter().filter(|id| votes.contains(**id)).filter_map(|id| view.member(*id));
     (linked < votes.count_needed() && lost_voters.any(|peer| peer.is_up() && !peer.is_failed)).then(|| {
@@ -175,6 +183,7 @@ pub fn describe_outdated_epoch(view: &ClusterView, replica: &Member) -> Option<S
     view.matching_peer_rows(primary.id, |row| row.config_epoch > own).next()?;
     let read_epoch = |voter: &Member| Some(voter.row_of(primary.id)?.config_epoch);
     let newest = view.voting_members().filter_map(read_epoch).max().filter(|newest| *newest > own)?;
+
     let willing =
         view.voting_members().filter(|voter| voter.id != primary.id && read_epoch(voter) <= Some(own));
     (!Votes::from_nodes(view, willing).has_quorum()).then(|| {

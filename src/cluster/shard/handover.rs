@@ -31,6 +31,7 @@ pub fn find_handover_obstacle(
     if let Some(text) = weakness.or_else(|| describe_broken_migration(view, replica, migrations)) {
         return Some(HandoverObstacle::Harmful(text));
     }
+
     let text = if !replica.is_up() || !replica.is_link_up() || replica.is_loading() {
         format!("{replica} has no link to its primary.")
     } else if view.is_flagged(replica) {

@@ -34,6 +34,7 @@ pub fn rank_replicas<'a>(view: &ClusterView, nodes: impl IntoIterator<Item = &'a
             Reverse(node.count_shard_keys()),
         )
     });
+
     let mut ranked = Vec::with_capacity(rest.len());
     while !rest.is_empty() {
         let best = rest.iter().position(|node| !rest.iter().any(|other| is_better_copy(view, other, node)));

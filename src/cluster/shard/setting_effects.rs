@@ -16,6 +16,7 @@ pub fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &str) -> 
     if node.setting(name) == Some(value) {
         return None;
     }
+
     let number = value.parse::<u64>().ok();
     match name {
         "maxmemory" | "maxmemory-policy" => find_lack_of_memory(view, node, name, value),
@@ -50,6 +51,7 @@ fn find_lack_of_memory(view: &ClusterView, node: &Member, name: &str, value: &st
         "maxmemory" => MemoryUse { limit: Some(parse_size(value)?).filter(|limit| *limit > 0), ..now },
         _ => MemoryUse { eviction: Eviction::parse(value), ..now },
     };
+
     let is_harmful = if then.can_evict() && !now.can_evict() {
         // Eviction is the usual cure for a node that refuses writes at its limit.
         now.is_overfull(None)
@@ -59,6 +61,7 @@ fn find_lack_of_memory(view: &ClusterView, node: &Member, name: &str, value: &st
     } else {
         then.is_overfull(Some(now))
     };
+
     let effect = then.describe_effect(info, node.keys()?);
     is_harmful.then(|| {
         format!(

@@ -60,6 +60,7 @@ impl Votes {
                 && replica.cluster_nodes().is_some()
                 && !replica.is_disconnected_from(voter.id)
         };
+
         let mut votes = Self::from_working(view);
         let others = merge_join_by(view.voting_primaries(), &votes.voters, |row, id| row.id.cmp(id))
             .filter_map(EitherOrBoth::just_left);

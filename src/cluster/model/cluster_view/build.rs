@@ -68,10 +68,12 @@ fn fill_view(
     let mut snapshots = snapshots;
     snapshots.retain(|snapshot| snapshot.id().is_none_or(|id| membership.ids.contains(&id)));
     let duplicates = remove_duplicates(translator, &mut snapshots, previous);
+
     view.facts = determine_facts(service, &snapshots, previous);
     view.operator = Arc::clone(&service.operator);
     view.non_members = membership.non_members;
     view.is_other_cluster = membership.is_other_cluster;
+
     let ranked = rank_tables(&snapshots);
     let tables = ranked.iter().map(|replies| Arc::clone(&replies[0].1.table)).collect_vec();
     view.members = match (tables.is_empty(), previous) {
@@ -81,6 +83,7 @@ fn fill_view(
     if view.is_pasted {
         add_unlisted_members(&mut view.members, &snapshots);
     }
+
     assign_snapshots(&mut view.members, &snapshots);
     if view.facts.has_gossip {
         view.members.iter_mut().for_each(|member| member.duplicate = duplicates.get(&member.id).cloned());
@@ -92,6 +95,7 @@ fn fill_view(
     if !view.is_pasted {
         find_replacements(&mut view.members, &all_snapshots);
     }
+
     view.index_members();
     for replies in &ranked {
         let reported_by =
@@ -101,16 +105,19 @@ fn fill_view(
     view.node_tables.retain(|reported| !reported.reported_by.is_empty());
     view.rows = RowIndex::from_view(&view);
     view.reference_table = tables.into_iter().next().or_else(|| previous?.reference_table.clone());
+
     assign_labels(&mut view.members);
     count_flags(&mut view);
     assign_shards(&mut view, previous);
     assign_foreign_keys(&mut view, previous);
+
     view.signs =
         view.members.iter().map(|member| ServiceSigns::from_replies(&view, previous, member)).collect();
     view.coverage = Coverage::from_view(&view);
     for (member, signs) in view.members.iter().zip(&mut view.signs) {
         signs.is_uncovered = member.owns_slots() && member.slots.is_disjoint(&view.coverage.covered);
     }
+
     view.partitions = find_partitions(&view);
     view.query_errors = snapshots.iter().filter_map(|snapshot| snapshot.query_result.clone().err()).collect();
     view.current_epoch = highest_epoch(&snapshots).or_else(|| previous?.current_epoch);
@@ -179,6 +186,7 @@ fn list_members(
             rows.entry(own.id).or_insert((own, Some(&snapshot.target)));
         }
     }
+
     // Most rows repeat a node with an address from the table before.
     let first = tables.iter().take(1).flat_map(|table| &table.rows);
     let others = tables.iter().tuple_windows().flat_map(|(before, table)| {
@@ -187,6 +195,7 @@ fn list_members(
             old.is_none_or(|old| old.id != row.id || old.handshake || old.address.is_none())
         })
     });
+
     for row in first.chain(others.map(|(row, _)| row)).filter(|row| !row.handshake) {
         let known = rows.entry(row.id).or_insert((row, None));
         // One table may have lost an address that others still have: without it the node would never be queried again.
@@ -194,6 +203,7 @@ fn list_members(
             known.0 = row;
         }
     }
+
     let mut members: Vec<Member> =
         rows.into_values().map(|(row, target)| new_member(translator, row, target, tables)).collect();
     members.sort_by(|a, b| (&a.label, a.id).cmp(&(&b.label, b.id)));
@@ -209,6 +219,7 @@ fn new_member(
     let mut announced_address = announced_address(translator, row, target);
     let mut translated =
         announced_address.as_ref().map(|address| translator.translate(address, row.hostname.as_deref()));
+
     // A node that was restarted with another address still reports the old one until somebody introduces it again. Its peers
     // know the new one, and by then another node may have the old one.
     if target.is_some() && target != translated.as_ref() {
@@ -220,10 +231,12 @@ fn new_member(
             }
         }
     }
+
     let mut label = translated.as_ref().map_or_else(|| row.id.to_string(), Target::to_string);
     if label.len() > MAX_LABEL_LENGTH {
         label = label.chars().take(MAX_LABEL_LENGTH).collect();
     }
+
     Member {
         id: row.id,
         label: Arc::from(label),
@@ -284,6 +297,7 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
     let without_id = snapshots.iter().filter(|snapshot| snapshot.id().is_none());
     let by_target: BTreeMap<&Target, &Arc<NodeSnapshot>> =
         without_id.map(|snapshot| (&snapshot.target, snapshot)).collect();
+
     for member in members {
         let at_target = member.target.as_ref().and_then(|target| by_target.get(target));
         let by_id = by_id.get(&member.id);
@@ -292,6 +306,7 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
             member.announced_address_error = at_target.and_then(|failed| failed.query_result.clone().err());
             member.announced_address_cause = at_target.and_then(|failed| failed.error_cause);
         }
+
         // A node without a node table (loading, or lacking permission) still reports its role in INFO. But every server reports
         // the role of a primary while it loads its file after a start.
         if let (Err(_), Ok(replication)) = (&snapshot.cluster_nodes, &snapshot.replication)
@@ -326,6 +341,7 @@ fn remove_duplicates(
         let is_new = before.is_some_and(|before| is_other_process(before, snapshot));
         (!has_replied_at_own_address(translator, snapshot), is_new)
     });
+
     let mut first = BTreeMap::new();
     let mut duplicates = BTreeMap::new();
     snapshots.retain(|snapshot| {
@@ -372,6 +388,7 @@ fn count_flags(view: &mut ClusterView) {
         .map(|it| it.reported_by.iter().filter(|index| is_voting[**index]).count())
         .collect_vec();
     let replying_voters: usize = voters.iter().sum();
+
     let mut counts = vec![(0u32, 0usize); view.members.len()];
     for (index, member) in view.members.iter().enumerate() {
         for ((reported, row), voters) in view.list_rows(member.id).zip(&voters) {
@@ -383,6 +400,7 @@ fn count_flags(view: &mut ClusterView) {
             }
         }
     }
+
     for (index, member) in view.members.iter_mut().enumerate() {
         let others = replying_voters - usize::from(is_voting[index] && member.cluster_nodes().is_some());
         member.flagged_by = counts[index].0;

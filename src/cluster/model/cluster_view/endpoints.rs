@@ -44,6 +44,7 @@ impl ClusterView {
             let description = "the host \"?\", since no cluster-announce-hostname is set";
             found.push(DeadEnd { directing: directing.to_vec(), owners, description });
         }
+
         if let directing @ [_, ..] = &self.directing_by("unknown-endpoint")[..] {
             let by_port = crate::model::grouping::group_by(self.voting_members(), |owner| {
                 Some(owner.announced_address.as_ref()?.port)
@@ -56,6 +57,7 @@ impl ClusterView {
             let description = "the host that they came from, although several owners have the same port";
             found.push(DeadEnd { directing: directing.to_vec(), owners, description });
         }
+
         found.retain(|dead_end| !dead_end.owners.is_empty());
         found
     }

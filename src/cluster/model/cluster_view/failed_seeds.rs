@@ -13,11 +13,13 @@ pub fn explain_missing_cluster(view: &ClusterView) -> Option<String> {
     if !view.members.is_empty() {
         return None;
     }
+
     let mut text = "no node of the cluster replies".to_owned();
     if !view.failed_seeds.is_empty() {
         let errors = view.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
         text += &format!(" ({})", join_first(errors, 3));
     }
+
     let is_refused = view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Auth(_)));
     if is_refused && !view.operator.needs_login && view.operator.configuration.is_none() {
         text += &format!(". {NO_LOGIN}");

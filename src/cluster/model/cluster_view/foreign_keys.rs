@@ -45,6 +45,7 @@ fn find_foreign_keys(
     if member.is_primary() && known.is_none() && before.is_none_or(Member::is_primary) {
         return None;
     }
+
     let replid = if own.role == Role::Primary { &own.replid2 } else { &own.replid };
     let known = known.filter(|known| known.replid == *replid);
     let owner = view.primary_of(member).unwrap_or(member);
@@ -57,6 +58,7 @@ fn find_foreign_keys(
                 .slots
         }
     };
+
     let count = known.filter(|_| member.is_primary()).map_or(keys, |known| known.count.min(keys));
     // Around an election, the node that it follows can be without slots for a moment.
     let is_foreign = (owner.owns_slots() || known.is_some()) && owner.slots.is_disjoint(slots);

@@ -25,6 +25,7 @@ pub(super) fn keep_former_addresses(
         let Some(before) = previous.member(member.id) else { continue };
         let lost = before.target.clone().map(|target| FormerAddress { target, used_at: now });
         let Some(mut former) = lost.or_else(|| before.former_address.clone()) else { continue };
+
         let there = all_snapshots.iter().find(|snapshot| snapshot.target == former.target);
         if let Some(id) = there.and_then(|snapshot| snapshot.id()) {
             // The address belongs to another cluster now.
@@ -55,6 +56,7 @@ impl ClusterView {
             let replied = member.snapshot.iter().filter(|_| member.is_up());
             targets.extend(replied.chain(&member.duplicate).map(|snapshot| &snapshot.target));
         }
+
         // A member that was reset, or lost its files, still runs there with another id. A seed may lead to another cluster.
         let outside = self.non_members.iter().filter(|node| node.is_alone || node.is_seed);
         targets.extend(outside.map(|node| &node.target));

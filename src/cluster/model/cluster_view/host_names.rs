@@ -112,6 +112,7 @@ impl ClusterView {
             else {
                 continue;
             };
+
             let full = self.complete_pod_name(&name.full).map_or_else(|| Arc::clone(&name.full), Arc::from);
             self.host_names.insert(member.id, HostName { full, shown: name.shown.clone() });
         }
@@ -143,6 +144,7 @@ impl ClusterView {
                 rest = rest.strip_prefix(word).unwrap_or_default();
                 continue;
             };
+
             done.push(member.id);
             rest = rest.strip_prefix(start).unwrap_or_default();
             match rest.strip_prefix(" (") {
@@ -179,6 +181,7 @@ pub fn find_successor_in_pod(view: &ClusterView, member: &Member) -> Option<Node
         Target::Tcp(address) => Some(address.port),
         Target::Unix(_) => None,
     };
+
     let running = view
         .members
         .iter()

@@ -116,6 +116,7 @@ pub(super) fn decide_membership(
         })
     });
     let (alone, sources): (Vec<ReplyingNode<'_>>, Vec<_>) = sources.partition(ReplyingNode::is_alone);
+
     let has_seed_replied = alone.iter().chain(&sources).any(|source| source.seed.is_some());
     let mut known =
         previous.iter().flat_map(|view| view.ids().filter_map(|id| view.member(id))).collect_vec();
@@ -126,11 +127,13 @@ pub(super) fn decide_membership(
             !seeds.other_clusters.iter().any(|ids| ids.contains(&member.id)) || is_listed(member.id)
         });
     }
+
     let (start, is_other_cluster) = match seeds {
         None => (sources.clone(), false),
         Some(_) if known.is_empty() => (choose_cluster(group_seeds(&sources)), false),
         Some(_) => keep_or_replace_cluster(&sources, &known),
     };
+
     let ids = collect_member_ids(&start, &sources);
     let outside = sources.iter().chain(&alone).filter(|source| !ids.contains(&source.id));
     let non_members = outside.map(to_non_member).collect();
@@ -189,6 +192,7 @@ fn keep_or_replace_cluster<'a>(
     if !seeds.is_empty() {
         return (seeds, false);
     }
+
     let mut others = Vec::new();
     for group in group_seeds(sources) {
         let has_new_address = group.iter().filter_map(|source| source.seed).any(|seed| !seed.was_member);
@@ -201,6 +205,7 @@ fn keep_or_replace_cluster<'a>(
     if !others.is_empty() {
         return (choose_cluster(others), true);
     }
+
     // A member that was reset and joined to another cluster may have kept its id.
     (keep_previous_cluster(replying.clone(), &replying, known), false)
 }
@@ -253,6 +258,7 @@ fn collect_member_ids(start: &[ReplyingNode<'_>], sources: &[ReplyingNode<'_>]) 
     let mut reached: BTreeSet<NodeId> = start.iter().map(|source| source.id).collect();
     let mut next: Vec<NodeId> = reached.iter().copied().collect();
     let mut seen_tables = BTreeSet::new();
+
     while let Some(id) = next.pop() {
         let Some(table) = tables.get(&id).filter(|table| seen_tables.insert(table.fingerprint)) else {
             continue;

@@ -36,6 +36,7 @@ impl ClusterView {
         let mut slots: BTreeMap<u16, OpenMigration> = BTreeMap::new();
         for member in &self.members {
             let Some(cluster_nodes) = member.cluster_nodes() else { continue };
+
             // An entry of a replica is about its primary.
             let node = if member.is_primary() { Some(member.id) } else { member.primary };
             for open in &cluster_nodes.open_slots {
@@ -43,6 +44,7 @@ impl ClusterView {
                     is_left_over: true,
                     ..OpenMigration::new(MigrationMechanism::SetSlot, SlotSet::from_slots([open.slot]))
                 });
+
                 let (source, target) = match open.direction {
                     SlotDirection::Migrating => (node, Some(open.peer)),
                     SlotDirection::Importing => (Some(open.peer), node),
@@ -68,6 +70,7 @@ impl ClusterView {
                 open.target = open.target.or(entry.target);
             }
         }
+
         let mut open: Vec<OpenMigration> = by_name.into_values().collect();
         open.extend(self.unlisted_migrations(&open));
         open

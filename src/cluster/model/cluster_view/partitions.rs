@@ -12,6 +12,7 @@ pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
     let members = &view.members;
     let tables = &view.node_tables;
     let is_healthy = |table, member| view.find_row(table, member).is_some_and(|row| !row.is_flagged());
+
     let mut sets = DisjointSets((0..members.len()).collect());
     for (one, table) in tables.iter().enumerate() {
         for (other, other_table) in tables.iter().enumerate().skip(one) {
@@ -22,10 +23,12 @@ pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
             sets.join_all(first, second);
         }
     }
+
     let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for index in tables.iter().flat_map(|reported| &reported.reported_by).copied().sorted() {
         groups.entry(sets.find_lowest(index)).or_default().push(index);
     }
+
     let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
     groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
     groups

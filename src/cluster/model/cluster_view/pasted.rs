@@ -26,6 +26,7 @@ pub(super) fn add_unlisted_members(members: &mut Vec<Member>, snapshots: &[Arc<N
         else {
             continue;
         };
+
         members.push(Member {
             id,
             label: snapshot.target.to_string().into(),
@@ -49,5 +50,6 @@ pub(super) fn add_unlisted_members(members: &mut Vec<Member>, snapshots: &[Arc<N
             is_failed: false,
         });
     }
+
     members.sort_by(|a, b| (&a.label, a.id).cmp(&(&b.label, b.id)));
 }

@@ -22,6 +22,7 @@ impl RowIndex {
         let count = view.node_tables.len();
         let mut positions = vec![MISSING; view.members.len() * count];
         let mut known = vec![[MISSING; MAX_COMPARED]; view.members.len()];
+
         for (number, reported) in view.node_tables.iter().enumerate() {
             let pairs = reported
                 .table

@@ -21,6 +21,7 @@ pub(super) fn determine_facts(
         .or_else(|| snapshots.iter().find_map(|snapshot| recognise_service(snapshot)))
         .or_else(|| previous.map(|previous| previous.service))
         .unwrap_or(&SELF_HOSTED);
+
     let row = ServiceFacts::from_service(service);
     let configured = settings.facts;
     let known_gossip = previous.filter(|previous| previous.service.name == service.name);
@@ -51,6 +52,7 @@ fn recognise_service(snapshot: &NodeSnapshot) -> Option<&'static Service> {
     if let Some(service) = host.and_then(|host| Service::find_by_host(host)) {
         return Some(service);
     }
+
     match snapshot.text("os") {
         Some("Amazon ElastiCache") => Service::find("elasticache"),
         Some("Amazon MemoryDB") => Service::find("memorydb"),
@@ -90,6 +92,7 @@ fn find_absent_commands(snapshots: &[Arc<NodeSnapshot>]) -> Vec<&'static str> {
         ("LASTSAVE", |snapshot| snapshot.last_save == Err(CommandError::Unsupported)),
         ("LATENCY", |snapshot| snapshot.latency_events == Err(CommandError::Unsupported)),
     ];
+
     let mut absent = Vec::new();
     for (name, is_absent) in COMMANDS {
         let mut replied = snapshots.iter().filter(|snapshot| snapshot.info.is_ok()).peekable();

@@ -56,6 +56,7 @@ impl ServiceSigns {
         // One reply is enough: the exporter may lack permission for the other command, and the node still serves clients.
         let is_silent = member.info().is_none() && member.cluster_nodes().is_none();
         let is_refusing = member.cluster_info().is_some_and(|info| !info.state_ok);
+
         let mut signs = Self {
             is_silent,
             feeds_replica: is_silent
@@ -71,6 +72,7 @@ impl ServiceSigns {
             }),
             ..Self::default()
         };
+
         if member.owns_slots() {
             signs.outage = signs.find_outage(view, previous, member);
             signs.is_slow |= signs.outage == Some(OutageReason::Unresponsive);
@@ -113,6 +115,7 @@ impl ServiceSigns {
             return (is_unreachable(owner) && before.is_some_and(is_unreachable))
                 .then_some(OutageReason::Unreachable);
         }
+
         // While a peer is connected to it, only the exporter is sent to the wrong place.
         let has_lost_address = owner.target.is_none() || owner.replaced_by.is_some();
         if has_lost_address && view.count_connected_peers(owner.id) == 0 {

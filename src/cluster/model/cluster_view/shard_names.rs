@@ -48,11 +48,13 @@ fn find_name(view: &ClusterView, nodes: &[&Member], previous: Option<&ClusterVie
     if let Some(id) = nodes.iter().find_map(|node| node.snapshot.as_ref()?.shard_id.as_ref().ok()) {
         return id.clone();
     }
+
     let first = nodes[0];
     let smallest = find_smallest_id(nodes);
     let Some(before) = previous.and_then(|previous| previous.member(first.id)) else {
         return smallest.to_string().into();
     };
+
     // No node table shows to which shard a replaced primary belongs, until it follows the new one.
     let named_after = NodeId::parse(before.shard.as_bytes())
         .and_then(|id| view.member(id))

@@ -61,6 +61,7 @@ impl Coverage {
         if view.node_tables.is_empty() && view.members.is_empty() {
             return Self::unknown();
         }
+
         let mut coverage = Self::default();
         let mut claimed = SlotSet::new();
         for claim in view.members.iter().filter_map(Member::claimed_slots) {
@@ -73,6 +74,7 @@ impl Coverage {
         for (owner, signs) in view.members.iter().zip(&view.signs).filter(|(member, _)| member.owns_slots()) {
             coverage.select_set(signs.outage).insert_all(&owner.slots.difference(&unassigned_by_most));
         }
+
         // A slot with several owners counts for the first of their states.
         let mut known = coverage.covered.clone();
         for slots in [
@@ -107,6 +109,7 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
     if view.count_slot_maps() < 2 && view.primaries().all(|primary| primary.cluster_nodes().is_some()) {
         return SlotSet::new();
     }
+
     let claimed = SlotSet::union_of(view.primaries().map(|primary| &primary.slots));
     let mut unassigned = Vec::new();
     let mut all_reports = 0;
@@ -117,6 +120,7 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
         unassigned.extend(claimed.difference(&assigned).non_empty().map(|slots| (slots, reports)));
         all_reports += reports;
     }
+
     let mut by_most = SlotSet::new();
     for slot in SlotSet::union_of(unassigned.iter().map(|(slots, _)| slots)).iter() {
         let without = unassigned.iter().filter(|(slots, _)| slots.contains(slot));
@@ -150,6 +154,7 @@ pub fn find_owner_that_lacks<'a>(view: &'a ClusterView, slots: &SlotSet) -> Opti
         let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
         found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
     }
+
     // A single slot between two owners fits both.
     found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
 }

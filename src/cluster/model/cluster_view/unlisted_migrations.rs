@@ -25,6 +25,7 @@ impl ClusterView {
                 None => {}
             }
         }
+
         let not_replying = self.primaries().filter(|member| !member.is_up());
         let only_missing = not_replying.exactly_one().ok().map(|member| member.id);
         match (&sources[..], &targets[..]) {
@@ -46,6 +47,7 @@ fn find_side(snapshot: &NodeSnapshot) -> Option<MigrationSide> {
     if snapshot.migration_log.is_ok() {
         return None;
     }
+
     let info = snapshot.info.as_ref().ok()?;
     let tasks = snapshot.cluster_info.as_ref().ok().and_then(|cluster| cluster.active_migrations);
     match tasks {

@@ -103,6 +103,7 @@ fn describe_topology_change(event: &NodeChange, cause: Option<&Stall>) -> Vec<Pa
             parts.extend([keyword("failover"), words(": replaced "), name(before), words(" as primary")]);
         }
     }
+
     if let Some(stall) = cause {
         parts.extend([words(". "), Part::Quoted(stall.describe())]);
     }

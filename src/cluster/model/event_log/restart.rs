@@ -103,6 +103,7 @@ impl Restart {
         let LastSeen { memory: Some(memory), uptime, maxmemory, .. } = self.last_seen else {
             return String::new();
         };
+
         let age = uptime.map(|uptime| format!(", {} after its start", format_seconds(uptime as f64)));
         let sign = match self.sign {
             Some(RestartSign::MemoryGrew(from)) => {
@@ -117,6 +118,7 @@ impl Restart {
             Some(limit) => format!(" Its maxmemory was {}.", format_bytes(limit)),
             None => String::new(),
         };
+
         let age = age.unwrap_or_default();
         let memory = format_bytes(memory);
         format!(" When last seen{age}, the process used {memory} of memory{sign}.{limit}")

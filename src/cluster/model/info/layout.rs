@@ -59,6 +59,7 @@ impl InfoLayout {
         let mut keys = Vec::new();
         let mut values = Values::default();
         let mut copied = 0;
+
         for line in split_lines(text) {
             let piece = pieces.len();
             pieces.push_str(text.get(copied..line.value.start).unwrap_or_default());
@@ -68,6 +69,7 @@ impl InfoLayout {
             copied = line.value.end;
             values.push(text.get(line.value).unwrap_or_default());
         }
+
         pieces.push_str(text.get(copied..).unwrap_or_default());
         (Self::new(pieces.into_boxed_str(), keys.into_boxed_slice()), values)
     }
@@ -124,11 +126,13 @@ impl InfoLayout {
         let pieces = self.text.as_bytes();
         let mut values = Vec::with_capacity(text.len().checked_sub(self.text.len())? + WORD);
         let mut ends = Vec::with_capacity(self.keys.len());
+
         for key in &self.keys {
             rest = rest.strip_prefix(&pieces[key.piece as usize..=key.colon as usize])?;
             rest = &rest[copy_value(rest, &mut values)..];
             ends.push(values.len() as u32);
         }
+
         let tail = self.keys.last().map_or(0, |key| key.colon as usize + 1);
         if rest != &pieces[tail..] {
             return None;
@@ -146,6 +150,7 @@ impl InfoLayout {
 fn copy_value(text: &[u8], values: &mut Vec<u8>) -> usize {
     let start = values.len();
     let (words, rest) = text.as_chunks::<WORD>();
+
     let end = 'search: {
         for (index, word) in words.iter().enumerate() {
             values.extend_from_slice(word);
@@ -156,6 +161,7 @@ fn copy_value(text: &[u8], values: &mut Vec<u8>) -> usize {
         values.extend_from_slice(rest);
         words.len() * WORD + rest.iter().take_while(|byte| **byte != b'\n').count()
     };
+
     let length = end - usize::from(text[..end].ends_with(b"\r"));
     values.truncate(start + length);
     length

@@ -40,6 +40,7 @@ impl CallCounts {
             let value = field.map_or(rest, |(_, value)| value);
             let (value, more) =
                 value.split_at(value.iter().position(|byte| *byte == b',').unwrap_or(value.len()));
+
             if let Some((field, _)) = field {
                 counts[field] = parse_digits(value).unwrap_or(MISSING);
             }
@@ -118,6 +119,7 @@ impl CommandCounts {
             Some(previous) => Arc::clone(&previous.commands),
             None => Arc::new(CommandList::from_info(info, find_name)),
         };
+
         let mut short = vec![ShortCounts::default(); commands.names.len()];
         let mut full = Vec::with_capacity(previous.map_or(0, |previous| previous.full.len()));
         for (index, place) in short.iter_mut().enumerate() {

@@ -31,6 +31,7 @@ impl ServiceFacts {
         if self.service.refused_commands.is_empty() && self.absent_commands.is_empty() {
             return commands;
         }
+
         let mut followable: Vec<String> = Vec::with_capacity(commands.len());
         for command in commands {
             let line = match self.refuses_recommended(&command) {
@@ -54,6 +55,7 @@ fn strip_client(line: &str) -> String {
     const WITH_VALUE: [&str; 9] = ["-h", "-p", "-s", "-n", "--user", "--cacert", "--cert", "--key", "--sni"];
     let line = line.split("  # ").next().unwrap_or_default();
     let Some((_, arguments)) = line.rsplit_once("redis-cli ") else { return line.to_owned() };
+
     let mut words = arguments.split(' ').peekable();
     while let Some(option) = words.next_if(|word| word.starts_with('-') && *word != "--cluster") {
         if WITH_VALUE.contains(&option)
@@ -65,6 +67,7 @@ fn strip_client(line: &str) -> String {
             words.find(|word| word.ends_with('\''));
         }
     }
+
     let words: Vec<&str> = words.collect();
     match words.as_slice() {
         [] => {
@@ -115,11 +118,13 @@ mod tests {
         assert!(aws.refuses_recommended(line) && !facts("self_hosted").refuses_recommended(line));
         let command = aws.replace(line).unwrap().shell_command.unwrap();
         assert!(command.contains("ParameterName=repl-backlog-size,ParameterValue=268435456"), "{command}");
+
         let larger = aws.replace("CONFIG SET maxmemory 8gb").unwrap();
         assert_eq!(larger.text, aws.service.change_size.text);
         assert!(aws.replace("CONFIG REWRITE").is_none() && aws.refuses_recommended("CONFIG REWRITE"));
         assert!(!aws.refuses_recommended("redis-cli -h h -p 1 SLOWLOG GET 10"));
         assert!(aws.refuses_recommended("redis-cli --cluster fix HOST:PORT"));
+
         let rights = aws.replace("redis-cli -h h -p 1 ACL SETUSER mon '+config|get' +ping").unwrap();
         let rights = rights.shell_command.unwrap();
         assert!(rights.contains("--user-id mon") && rights.ends_with("'+config|get +ping'"), "{rights}");

@@ -51,6 +51,7 @@ impl BulkText {
         let (mut part, rest) = input.split_at(self.missing.min(input.len()));
         *input = rest;
         self.missing -= part.len();
+
         // Most lines come before the first error code, and are copied at once.
         if self.line_start == Some(self.text.len()) {
             let before = &part[..ERROR_LINE.find(part).unwrap_or(part.len())];
@@ -58,6 +59,7 @@ impl BulkText {
             self.text.extend_from_slice(lines);
             (part, self.line_start) = (more, Some(self.text.len()));
         }
+
         while let Some(start) = self.line_start
             && let Some(end) = memchr::memchr(b'\n', part)
         {

@@ -69,6 +69,7 @@ impl ReplyDecoder {
                 self.check_memory(0)?;
                 continue;
             }
+
             let Some(line) = self.take_line(input)? else { break };
             let reply = match self.text.take() {
                 Some(text) if line.is_empty() => {
@@ -92,6 +93,7 @@ impl ReplyDecoder {
         if self.line.is_empty() && self.text.is_none() && !input.first().copied().is_some_and(is_type) {
             return Err(DecodeError::Malformed);
         }
+
         let end = memchr::memchr(b'\n', input).map(|end| end + 1);
         let (part, rest) = input.split_at(end.unwrap_or(input.len()));
         *input = rest;
@@ -99,6 +101,7 @@ impl ReplyDecoder {
         if self.line.len() > MAX_LINE_BYTES {
             return Err(DecodeError::TooLarge);
         }
+
         if end.is_some() && self.line.is_empty() {
             return strip_line_end(part).map(|line| Some(Cow::Borrowed(line)));
         }
@@ -106,6 +109,7 @@ impl ReplyDecoder {
         if end.is_none() {
             return Ok(None);
         }
+
         let mut line = std::mem::take(&mut self.line);
         line.truncate(strip_line_end(&line)?.len());
         Ok(Some(Cow::Owned(line)))
@@ -118,6 +122,7 @@ impl ReplyDecoder {
         let number = parse_integer(rest).ok_or(DecodeError::Malformed);
         let length = number.and_then(|number| usize::try_from(number).map_err(|_| DecodeError::Malformed));
         self.add_memory(rest.len());
+
         Ok(Some(match kind {
             b'+' => Reply::Status(String::from_utf8_lossy(rest).into_owned()),
             b'-' => Reply::error(&String::from_utf8_lossy(rest)),
@@ -157,6 +162,7 @@ impl ReplyDecoder {
                 // Grows with what has arrived, and never beyond the length that counts towards the limit.
                 items.reserve_exact(items.len().max(16).min(*missing));
             }
+
             items.push(reply);
             *missing -= 1;
             if *missing > 0 {

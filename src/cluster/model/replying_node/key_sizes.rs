@@ -48,6 +48,7 @@ impl<'a> Node<'a> {
     /// hide a few big ones.
     pub fn find_big_keys(&self) -> Option<BigKeys> {
         let (data, (keys, _)) = (self.snapshot.dataset_memory()?, self.snapshot.count_keys()?);
+
         let ranges = self.size_ranges();
         let mut in_big_ranges = BigKeys { keys: 0, bytes: 0, are_all: false };
         // What strings cannot take belongs to the keys of other types, whose sizes servers rarely record.
@@ -65,6 +66,7 @@ impl<'a> Node<'a> {
                 no_strings.are_all = false;
             }
         }
+
         // The sizes of a range are up to twice its lower end.
         let candidates =
             [(in_big_ranges, 4), (no_strings, 2), (BigKeys { keys, bytes: data, are_all: true }, 1)];

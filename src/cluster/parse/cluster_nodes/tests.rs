@@ -14,12 +14,14 @@ fn parses_open_slots_host_names_and_ipv6() {
         "{A} ::1:7000@17000,a.example myself,master - 0 0 3 connected 0-5 7 [5->-{B}] [9-<-{B}]\n\
          {B} :0@0 slave,noaddr,fail? {A} 5 6 3 disconnected\n"
     ));
+
     let own = reply.own_row().unwrap();
     assert_eq!(own.address.as_ref().unwrap().to_string(), "[::1]:7000");
     assert_eq!(own.hostname.as_deref(), Some("a.example"));
     assert_eq!(own.slots.to_string(), "0-5 7");
     assert_eq!(reply.open_slots.len(), 2);
     assert_eq!(reply.open_slots[0].direction, SlotDirection::Migrating);
+
     let other = &reply.table.rows[1];
     assert_eq!((other.address.as_ref(), other.failure_flag), (None, FailureFlag::Pfail));
     assert_eq!(reply.disconnected_peers, [other.id]);
@@ -45,10 +47,12 @@ fn new_table_shares_memory_of_unchanged_rows() {
             "{A} a:1@2 myself,master - 0 0 {epoch} connected 0-5\n{B} b:1@2 master - 5 6 7 connected 6-{last}\n"
         )
     };
+
     let mut parse =
         |text: String| parse_cluster_nodes(&Reply::Bulk(text.into()), AT, &mut tables).unwrap().table;
     let one = parse(text(3, 8));
     let other = parse(text(4, 9));
+
     assert_eq!([one.rows[0].config_epoch, other.rows[0].config_epoch], [3, 4]);
     assert!(one.rows[0].slots.is_shared_with(&other.rows[0].slots));
     assert_eq!([&one.rows[1].slots, &other.rows[1].slots].map(ToString::to_string), ["6-8", "6-9"]);
