@@ -53,7 +53,7 @@ impl BusCounts {
         // Without a backlog, the offset does not grow.
         let has_stream =
             snapshot.text("role") == Some("master") && snapshot.unsigned("repl_backlog_active") == Some(1);
-        let written = snapshot.unsigned("master_repl_offset").filter(|_| has_stream);
+        let written = if has_stream { snapshot.unsigned("master_repl_offset") } else { None };
         Some(Self {
             lines: LINES.map(|line| lines.unsigned(line).unwrap_or(0)),
             pubsub_bytes: lines.unsigned("cluster_stats_pubsub_bytes_sent"),

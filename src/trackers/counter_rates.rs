@@ -174,7 +174,8 @@ impl CounterRates {
 
     /// Whether the node closes connections for their buffers. It counts no error for the requests that are lost with them.
     pub(crate) fn closes_clients(&self) -> bool {
-        [Counter::EvictedClients, Counter::BufferDisconnections].iter().any(|it| self.get(*it) > Some(0.0))
+        let is_growing = |counter| self.get(counter).is_some_and(|rate| rate > 0.0);
+        is_growing(Counter::EvictedClients) || is_growing(Counter::BufferDisconnections)
     }
 
     /// Commands per second, without those of this exporter.

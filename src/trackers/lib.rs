@@ -175,7 +175,7 @@ impl Trackers {
         let topology = self.topology.update(view, last, interval);
         let changes = &topology.changes;
         let had_slots = topology.slots_served_at.is_some();
-        let last_with_slots = last.filter(|_| had_slots);
+        let last_with_slots = if had_slots { last } else { None };
         if !had_slots {
             self.unformed_at = replied_at;
         }

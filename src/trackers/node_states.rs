@@ -199,17 +199,25 @@ impl NodeStateTracker {
             }
             states.directions_followed_at.extend(node.directions_followed_at.map(|at| (*id, at)));
 
-            let last_writes =
-                node.last_writes.as_ref().filter(|_| view.member(*id).is_some_and(|it| !it.is_up()));
-            states.replicated.extend(last_writes.and_then(LastWrites::judge).map(|it| (*id, it)));
+            if let Some(last_writes) = &node.last_writes
+                && view.member(*id).is_some_and(|it| !it.is_up())
+                && let Some(replicated) = last_writes.judge()
+            {
+                states.replicated.insert(*id, replicated);
+            }
             states.work_before_silence.extend(node.work.before_silence.clone().map(|work| (*id, work)));
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
 
-            let zone = node.zone.as_ref().filter(|_| view.member(*id).is_some_and(|it| it.info().is_none()));
-            states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
+            if let Some(zone) = &node.zone
+                && view.member(*id).is_some_and(|it| it.info().is_none())
+            {
+                states.last_zones.insert(*id, Arc::clone(zone));
+            }
             states.memory_before_growth.extend(node.growth.before.map(|(before, _)| (*id, before)));
             states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
-            states.with_old_address.extend(node.has_old_address.then_some(*id));
+            if node.has_old_address {
+                states.with_old_address.insert(*id);
+            }
 
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));

@@ -96,7 +96,8 @@ impl PreviousPoll {
     #[doc(hidden)]
     pub fn has_advanced(&self, node: Node<'_>, read: impl Fn(&NodeSnapshot) -> Option<u64>) -> bool {
         let before = self.find_span(node.index, node.snapshot).and_then(|(_, previous)| read(previous));
-        read(node.snapshot).zip(before).and_then(|(now, before)| measure_growth(now, before)) > Some(0)
+        let growth = read(node.snapshot).zip(before).and_then(|(now, before)| measure_growth(now, before));
+        growth.is_some_and(|growth| growth > 0)
     }
 
     fn find_span(&self, member: usize, now: &NodeSnapshot) -> Option<(Span, &NodeSnapshot)> {

@@ -34,8 +34,14 @@ pub(super) struct RestartTracker {
 impl RestartTracker {
     /// Adds a view, and returns the restarts that it is the first to show. `interval` is the configured time between polls.
     pub(super) fn update(&mut self, view: &ClusterView, interval: Duration) -> Vec<Restart> {
-        self.processes.values_mut().for_each(|process| process.start_poll(view.polled_at, interval));
-        let mut new = Vec::from_iter(view.members.iter().filter_map(|old| self.detect_new_id(view, old)));
+        for process in self.processes.values_mut() {
+            process.start_poll(view.polled_at, interval);
+        }
+
+        let mut new = Vec::new();
+        for member in &view.members {
+            new.extend(self.detect_new_id(view, member));
+        }
         for member in &view.members {
             new.extend(self.follow_member(view, member));
         }

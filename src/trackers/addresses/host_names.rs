@@ -45,7 +45,9 @@ impl HostNameTracker {
         for server in view.list_empty_servers() {
             let names = found.remove(&server.id).into_iter().flatten();
             let best = names.filter(|name| is_pod(name) && is_useful(name, server.target.ip())).min();
-            self.names.extend(best.map(|name| (server.id, name.into())));
+            if let Some(name) = best {
+                self.names.insert(server.id, name.into());
+            }
         }
 
         self.shorten_names(view)

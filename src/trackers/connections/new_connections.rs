@@ -104,13 +104,15 @@ impl Series {
             *self = Self::default();
         }
 
-        self.has_reported_memory |= snapshot.unsigned("used_memory_rss") > Some(0);
+        self.has_reported_memory |= snapshot.unsigned("used_memory_rss").is_some_and(|bytes| bytes > 0);
         self.summary = NewConnections {
             lacks_descriptors: self.has_reported_memory && snapshot.lacks_resident_memory(),
             process_id: snapshot.unsigned("process_id"),
             ..NewConnections::default()
         };
-        let (Some(sample), now) = (Sample::from_snapshot(snapshot), snapshot.queried_at) else { return };
+
+        let Some(sample) = Sample::from_snapshot(snapshot) else { return };
+        let now = snapshot.queried_at;
         self.add_sample(snapshot, sample);
         if let Some((span, first)) =
             self.recent.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW)
@@ -128,20 +130,27 @@ impl Series {
         let now = snapshot.queried_at;
         let window = Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL };
         let step = self.recent.add(snapshot, now, sample, window);
-        if step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1)) > Some(0.0) {
+        let accepted_rate = step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1));
+        if accepted_rate.is_some_and(|rate| rate > 0.0) {
             self.accepted_other_at = Some(now);
         }
 
         match step.and_then(|(span, last)| span.growth(sample.accepted, last.accepted)) {
             Some(0) => return,
             Some(_) => {}
-            None => (self.growing, self.usual_rates) = Default::default(),
+            None => {
+                self.growing = Readings::default();
+                self.usual_rates.clear();
+            }
         }
 
         self.accepted_at = now;
-        if self.growing.since_last(now).is_none_or(|(span, _)| span.seconds >= SAMPLE_INTERVAL)
-            && let Some((span, last)) = self.growing.add(snapshot, now, sample, Window::PREVIOUS)
-        {
+        if self.growing.since_last(now).is_some_and(|(span, _)| span.seconds < SAMPLE_INTERVAL) {
+            return;
+        }
+
+        let step = self.growing.add(snapshot, now, sample, Window::PREVIOUS);
+        if let Some((span, last)) = step {
             self.usual_rates.extend(sample.rate_of_accepted(last, span, 1 + OTHER_EXPORTERS));
             self.usual_rates.drain(..self.usual_rates.len().saturating_sub(MAX_SPANS));
         }

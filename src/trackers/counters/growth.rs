@@ -55,12 +55,13 @@ impl Span {
 
     /// The growth of a counter in the whole span; `None` after a reset.
     pub(crate) fn growth<T: PartialOrd + Sub<Output = T>>(self, now: T, before: T) -> Option<T> {
-        measure_growth(now, before).filter(|_| !self.was_reset)
+        if self.was_reset { None } else { measure_growth(now, before) }
     }
 
     /// The same per second; `None` also if no time has passed.
     pub(crate) fn rate(self, now: u64, before: u64) -> Option<f64> {
-        self.growth(now, before).filter(|_| self.seconds > 0.0).map(|growth| growth as f64 / self.seconds)
+        let growth = self.growth(now, before)?;
+        if self.seconds > 0.0 { Some(growth as f64 / self.seconds) } else { None }
     }
 
     /// The events that a counter of the server shows in the span. After a reset, those before it are missing.

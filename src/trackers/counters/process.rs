@@ -28,9 +28,10 @@ impl Process {
     /// Becomes the process of a later reply to INFO, and returns whether that is the same one.
     pub(crate) fn follow(&mut self, snapshot: &NodeSnapshot) -> bool {
         let is_same = self.has_sent(snapshot);
-        match is_same {
-            true => self.uptime = read_uptime(snapshot),
-            false => *self = Self::from_snapshot(snapshot),
+        if is_same {
+            self.uptime = read_uptime(snapshot);
+        } else {
+            *self = Self::from_snapshot(snapshot);
         }
         is_same
     }

@@ -60,7 +60,8 @@ impl<T> Readings<T> {
     pub(crate) fn follow(&mut self, snapshot: &NodeSnapshot) -> Continuity {
         let earlier = std::mem::replace(&mut self.totals, Totals::from_snapshot(snapshot));
         let own_before = std::mem::replace(&mut self.exporter_commands, snapshot.exporter_commands);
-        if !self.process.follow(snapshot) {
+        let is_same_process = self.process.follow(snapshot);
+        if !is_same_process {
             self.clear();
             return Continuity::Restarted;
         }
@@ -100,11 +101,8 @@ impl<T> Readings<T> {
         }
 
         let mut times = self.all.iter().rev().map(|(at, _)| *at);
-        if times
-            .next()
-            .zip(times.next())
-            .is_some_and(|(last, before)| last.seconds_since(before) < window.spacing)
-        {
+        let last_spacing = times.next().zip(times.next()).map(|(last, before)| last.seconds_since(before));
+        if last_spacing.is_some_and(|seconds| seconds < window.spacing) {
             self.all.pop_back();
         }
         while self.all.get(1).is_some_and(|(second, _)| at.seconds_since(*second) >= window.seconds) {
@@ -119,8 +117,12 @@ impl<T> Readings<T> {
 
     /// The oldest reading, and the span from it to the newest; `None` unless there are two.
     pub(crate) fn since_first(&self) -> Option<(Span, &T)> {
-        let ((first_at, first), (last_at, _)) =
-            self.all.front().zip(self.all.back()).filter(|_| self.all.len() > 1)?;
+        if self.all.len() < 2 {
+            return None;
+        }
+
+        let (first_at, first) = self.all.front()?;
+        let (last_at, _) = self.all.back()?;
         Some((Span { seconds: last_at.seconds_since(*first_at), was_reset: false }, first))
     }
 

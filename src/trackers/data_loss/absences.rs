@@ -148,7 +148,9 @@ impl AbsenceTracker {
 
     /// Notes that the exporter was away for long, so that it may have missed a loss.
     pub(crate) fn mark_unobserved(&mut self) {
-        self.nodes.values_mut().for_each(|node| node.since_applied.is_unobserved = true);
+        for node in self.nodes.values_mut() {
+            node.since_applied.is_unobserved = true;
+        }
     }
 
     /// Whether a new process has all keys that any node had. A replica with a link can have later writes than the last poll.
@@ -169,7 +171,7 @@ impl AbsenceTracker {
 
         // A replica that has missed a loss still has the keys.
         let applied_at = promoted.applied.as_ref().map(|state| state.at);
-        let is_copied = |at: &MonotonicTime| has_all || Some(*at) <= applied_at;
+        let is_copied = |at: &MonotonicTime| has_all || applied_at.is_some_and(|applied| *at <= applied);
         promoted.lost_keys_at = old.find_last_loss().filter(is_copied).max(promoted.lost_keys_at);
         promoted.lost_slots_at = old.lost_slots_at.max(promoted.lost_slots_at);
 
@@ -181,9 +183,14 @@ impl AbsenceTracker {
                 applied.migrations = new.count_calls(&MIGRATING_COMMANDS);
             }
             // `last_writes` follows the writes of the former primary.
-            if let Some(last) = node.position.as_ref().filter(|_| *id != old_id && *id != new.id) {
-                let is_ahead =
-                    last.was_reached_by(new, writes).map_or(Some(last.at) > linked_at, |reached| !reached);
+            if *id != old_id
+                && *id != new.id
+                && let Some(last) = &node.position
+            {
+                let is_ahead = match last.was_reached_by(new, writes) {
+                    Some(is_reached) => !is_reached,
+                    None => linked_at.is_none_or(|linked_at| last.at > linked_at),
+                };
                 node.since_applied.has_own_writes |= is_ahead;
             }
         }
@@ -196,13 +203,14 @@ impl AbsenceTracker {
         };
 
         let is_linked = primary.is_followed_by(replica) && !replica.is_loading();
-        let position = Position::from_member(replica, view.polled_at).filter(|_| is_linked);
+        let position = if is_linked { Position::from_member(replica, view.polled_at) } else { None };
         let applied = position.as_ref().and_then(|own| self.find_applied_state(primary, own));
 
         let node = self.nodes.entry(replica.id).or_default();
         node.owner = Some(primary.id);
         if applied.is_some() {
-            (node.applied, node.since_applied) = (applied, SinceApplied::default());
+            node.applied = applied;
+            node.since_applied = SinceApplied::default();
         }
         node.position = position.or(node.position.take());
         is_linked
@@ -215,7 +223,8 @@ impl AbsenceTracker {
         }
         let known = self.nodes.get(&primary.id)?;
         let before = known.position.as_ref()?;
-        known.applied.clone().filter(|_| before.replid == replica.replid && before.offset <= replica.offset)
+        let is_reached = before.replid == replica.replid && before.offset <= replica.offset;
+        if is_reached { known.applied.clone() } else { None }
     }
 
     fn add_losses(&mut self, facts: &LossFacts<'_>) {
@@ -253,12 +262,13 @@ impl AbsenceTracker {
         let has_lost_slots = node.follow_slots(view, successor);
 
         let applied_at = node.applied.as_ref().map(|state| state.at);
+        let is_missed = |lost_at| applied_at.is_none_or(|applied_at| applied_at < lost_at);
         Some(Absence {
             successor: successor.id,
             is_observed: applied_at.is_some() && !node.since_applied.is_unobserved,
             has_own_writes: node.since_applied.has_own_writes,
-            has_missed_loss: lost_keys_at > applied_at,
-            has_missed_loss_of_slots: has_lost_slots || lost_slots_at > applied_at,
+            has_missed_loss: lost_keys_at.is_some_and(is_missed),
+            has_missed_loss_of_slots: has_lost_slots || lost_slots_at.is_some_and(is_missed),
             missed_deletes: node.follow_deletes(successor),
         })
     }
@@ -285,21 +295,24 @@ impl NodeCopy {
 
         // The loser of a split brain is no voting primary, and accepts writes all the same.
         if member.owns_slots() && member.cluster_info().is_some_and(|info| info.state_ok) {
-            (since.was_owner, since.was_replicated) = (true, false);
+            since.was_owner = true;
+            since.was_replicated = false;
         }
         start
     }
 
     fn follow_owner(&mut self, owner: &Member, now: MonotonicTime) {
         self.owner = Some(owner.id);
-        let Some(position) = Position::from_member(owner, now).filter(|_| !owner.is_loading()) else {
+        if owner.is_loading() {
             return;
-        };
+        }
+        let Some(position) = Position::from_member(owner, now) else { return };
 
         if self.since_applied.is_incomplete {
             self.lost_keys_at = Some(now);
         }
-        (self.position, self.applied) = (Some(position), Some(OwnerState::from_owner(owner, now)));
+        self.position = Some(position);
+        self.applied = Some(OwnerState::from_owner(owner, now));
         self.since_applied = SinceApplied { was_owner: true, ..SinceApplied::default() };
     }
 
@@ -341,7 +354,8 @@ impl NodeCopy {
             return self.since_applied.has_missed_loss_of_slots;
         }
 
-        if ![0, applied.migrations].contains(&successor.count_calls(&MIGRATING_COMMANDS)) {
+        let migrations = successor.count_calls(&MIGRATING_COMMANDS);
+        if migrations != 0 && migrations != applied.migrations {
             applied.slots = applied.slots.difference(&taken);
             return self.since_applied.has_missed_loss_of_slots;
         }

@@ -38,8 +38,9 @@ struct Calls {
 impl Calls {
     fn from_counts(all: &CommandCounts, command: &str) -> Self {
         let counts = all.find(command).unwrap_or_default();
-        let [calls, failed, usec] =
-            [CallField::Calls, CallField::Failed, CallField::Micros].map(|field| counts.count(field));
+        let calls = counts.count(CallField::Calls);
+        let failed = counts.count(CallField::Failed);
+        let usec = counts.count(CallField::Micros);
         Self { succeeded: calls.saturating_sub(failed), failed, usec }
     }
 
@@ -115,9 +116,13 @@ impl FlushTracker {
     fn update_node(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
         let now = Reading::new(member, snapshot, view.polled_at);
         let mut known = self.nodes.remove(&member.id);
-        let mut state = match known.take_if(|known| known.process.follow(snapshot)) {
-            Some(known) => known.with_reading(now, view),
-            None => NodeState {
+        let is_same_process = match &mut known {
+            Some(known) => known.process.follow(snapshot),
+            None => false,
+        };
+        let mut state = match known {
+            Some(known) if is_same_process => known.with_reading(now, view),
+            _ => NodeState {
                 process: Process::from_snapshot(snapshot),
                 last: now,
                 calls: None,
@@ -132,7 +137,9 @@ impl FlushTracker {
             let calls = ["flushall", "flushdb"].map(|command| Calls::from_counts(counts, command));
             let window = std::mem::take(&mut state.window);
             if let Some(before) = state.calls.replace((calls, read_at)) {
-                state.flushed_at = (before.0 != calls).then_some(read_at).or(state.flushed_at);
+                if before.0 != calls {
+                    state.flushed_at = Some(read_at);
+                }
                 self.add_calls(member, before, calls, &window, view.polled_at);
             }
         }
@@ -143,15 +150,19 @@ impl FlushTracker {
     fn add_calls(
         &mut self,
         member: &Member,
-        (before, since): ([Calls; 2], MonotonicTime),
-        calls: [Calls; 2],
+        ([flushall_before, flushdb_before], since): ([Calls; 2], MonotonicTime),
+        [flushall, flushdb]: [Calls; 2],
         window: &Window,
         now: MonotonicTime,
     ) {
-        let Some(removal) = window.removal.as_ref().filter(|_| window.was_primary) else { return };
+        if !window.was_primary {
+            return;
+        }
+        let Some(removal) = &window.removal else { return };
 
         let span = Span { seconds: now.seconds_since(since), was_reset: window.was_reset };
-        let [all, database] = [0, 1].map(|index| calls[index].count_since(before[index], span));
+        let all = flushall.count_since(flushall_before, span);
+        let database = flushdb.count_since(flushdb_before, span);
         let command = match (all, database) {
             (1.., _) => FlushCommand::FlushAll,
             (0, 1..) => FlushCommand::FlushDb,
@@ -205,7 +216,7 @@ fn is_undone(flush: &Flush, nodes: &BTreeMap<NodeId, NodeState>, view: &ClusterV
         |owner: &&Member| owner.config_epoch > old.config_epoch && !owner.slots.is_disjoint(&old.slots);
     let Some(new) = view.primary_of(old).or_else(|| view.owners().find(has_won)) else { return false };
     new.keys().is_some_and(|keys| !is_most_lost(flush.keys, keys))
-        && nodes.get(&new.id).is_some_and(|state| state.flushed_at < Some(flush.held_until))
+        && nodes.get(&new.id).is_some_and(|state| state.flushed_at.is_none_or(|at| at < flush.held_until))
 }
 
 impl NodeState {
@@ -219,10 +230,11 @@ impl NodeState {
             Totals::from_commands(now.commands).were_reset_since(Totals::from_commands(before.commands));
         window.was_reset |= is_reset && self.process.has_run_id();
 
-        window.removal = match now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
+        window.removal = if now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
             // Its keys are on other nodes. Scripts flush such a node before they remove it.
-            true => None,
-            false => Some(Removal::new(before, &now).or_better(window.removal.take())),
+            None
+        } else {
+            Some(Removal::new(before, &now).or_better(window.removal.take()))
         };
         Self { last: now, ..self }
     }

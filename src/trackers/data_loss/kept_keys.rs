@@ -65,8 +65,10 @@ impl KeptKeyTracker {
 
         for member in &view.members {
             let (fewest, most) = bound_surplus(view, member).unwrap_or((0, u64::MAX));
-            let mut counted = known.remove(&member.id).filter(|_| most > 0);
-            if let Some(count) = find_count(member).filter(|_| counted.is_some() || !member.is_primary()) {
+            let mut counted = if most > 0 { known.remove(&member.id) } else { None };
+            if (counted.is_some() || !member.is_primary())
+                && let Some(count) = find_count(member)
+            {
                 counted = Counted::new(view, member, count, orphaned, fewest).map(|new| new.follow(counted));
             }
             // The keys of a primary are counted anyway.
@@ -79,7 +81,9 @@ impl KeptKeyTracker {
             }
 
             if let Some(mut counted) = counted {
-                kept.extend(counted.update(view, member, &mut to_count).map(|keys| (member.id, keys)));
+                if let Some(keys) = counted.update(view, member, &mut to_count) {
+                    kept.insert(member.id, keys);
+                }
                 self.nodes.insert(member.id, counted);
             }
         }
@@ -101,8 +105,10 @@ impl Counted {
         let slots = foreign.intersection(&view.coverage.covered);
 
         // A replica also has the orphaned keys of its primary.
-        let shared =
-            orphaned.get(&primary.id).filter(|_| primary.id != member.id).map_or(0, |found| found.keys);
+        let shared = match orphaned.get(&primary.id) {
+            Some(found) if primary.id != member.id => found.keys,
+            _ => 0,
+        };
         Some(Self {
             keys: sum_keys(count, &slots).saturating_sub(shared),
             slots,

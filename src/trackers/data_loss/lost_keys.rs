@@ -219,7 +219,8 @@ fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOw
     let with_ttl =
         last.map(|last| last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add));
     // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
-    let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(with_ttl.filter(|_| total > 0)).unwrap_or(0);
+    let assumed = if total > 0 { with_ttl } else { None };
+    let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(assumed).unwrap_or(0);
     // The others that have expired since are new keys.
     let since = snapshot.unsigned("expired_keys").unwrap_or(0).min(with_ttl.unwrap_or(u64::MAX));
     at_load.saturating_add(since)
@@ -303,7 +304,7 @@ pub(crate) fn update_key_histories(histories: &mut BTreeMap<NodeId, KeyHistory>,
 
 /// Number of keys of a member; `None` while it is loading its data set, because it then has only a part of them.
 fn count_keys(member: &Member) -> Option<u64> {
-    member.keys().filter(|_| !member.is_loading())
+    if member.is_loading() { None } else { member.keys() }
 }
 
 /// The history of a node that now has `keys` keys.

@@ -87,10 +87,10 @@ impl NodeCounters {
         self.previous = before;
 
         let Some(before) = before else { return };
-        if measure_growth(now.requests, before.requests) > Some(0) {
+        if measure_growth(now.requests, before.requests).is_some_and(|new| new > 0) {
             self.before_request = Some(before);
         }
-        if measure_growth(now.fail_messages, before.fail_messages) > Some(0) {
+        if measure_growth(now.fail_messages, before.fail_messages).is_some_and(|new| new > 0) {
             self.failure_seen_at = Some(at);
         }
     }
@@ -99,8 +99,11 @@ impl NodeCounters {
 /// The calls of `CLUSTER FAILOVER` that a node has accepted; `None` unless this poll has read them. They are always 0 on servers
 /// that do not count subcommands.
 fn count_calls(snapshot: &NodeSnapshot) -> Option<u64> {
-    let is_current = snapshot.command_stats_at == Some(snapshot.queried_at);
-    let counts = snapshot.command_counts.as_ref().filter(|_| is_current)?;
+    if snapshot.command_stats_at != Some(snapshot.queried_at) {
+        return None;
+    }
+
+    let counts = snapshot.command_counts.as_ref()?;
     Some(counts.find("cluster|failover").unwrap_or_default().count_successes())
 }
 

@@ -152,7 +152,8 @@ impl Owner {
 
         // The time in which the exporter sees nothing is no gap.
         if view.is_blind() && !self.is_silent {
-            (self.served_at, self.has_missed_poll) = (view.polled_at, true);
+            self.served_at = view.polled_at;
+            self.has_missed_poll = true;
             return;
         }
 
@@ -162,9 +163,13 @@ impl Owner {
         let has_failed = matches!(signs.outage, Some(OutageReason::Failed | OutageReason::Unresponsive));
         let is_down = (has_failed && signs.is_uncovered)
             || member.is_some_and(|member| self.has_resigned(view, member));
-        let snapshot = member.and_then(Member::snapshot_with_info).filter(|_| !signs.is_loading);
-        if let Some(snapshot) = snapshot.filter(|_| !is_down) {
-            (self.served_at, self.is_silent, self.has_missed_poll) = (view.polled_at, false, false);
+        if !is_down
+            && !signs.is_loading
+            && let Some(snapshot) = member.and_then(Member::snapshot_with_info)
+        {
+            self.served_at = view.polled_at;
+            self.is_silent = false;
+            self.has_missed_poll = false;
             self.process.follow(snapshot);
             return;
         }

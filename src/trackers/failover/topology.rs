@@ -107,7 +107,9 @@ impl TopologyTracker {
             let Some(new) = failover.awaited_node else { continue };
             let decision = self.handovers.was_requested_once(view, new, failover.seen_at, interval);
             let Some(is_handover) = decision else { continue };
-            (failover.is_handover, failover.awaited_node) = (is_handover, None);
+
+            failover.is_handover = is_handover;
+            failover.awaited_node = None;
             if is_handover {
                 // The old primary may have stopped since, but not while it owned the slots.
                 failover.uncovered_seconds = 0.0;
@@ -121,7 +123,7 @@ impl TopologyTracker {
             return Vec::new();
         }
 
-        let replaced = view.is_other_cluster.then(|| self.reset(view)).flatten();
+        let replaced = if view.is_other_cluster { self.reset(view) } else { None };
         let is_first = self.known.is_empty();
         let mut events = Vec::new();
         for member in &view.members {
@@ -130,7 +132,8 @@ impl TopologyTracker {
 
         let known_failovers = self.failovers.len();
         events.extend(self.detect_failovers(view, last));
-        if std::mem::take(&mut self.is_outdated) {
+        if self.is_outdated {
+            self.is_outdated = false;
             self.failovers.truncate(known_failovers);
         }
 

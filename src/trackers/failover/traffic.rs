@@ -51,8 +51,11 @@ struct NodeTraffic {
 impl NodeTraffic {
     /// The median, so that a burst does not count; the rate before the fault if the load had fallen already.
     fn usual_commands(&self, requests: &NodeRequests) -> Option<f64> {
-        let median =
-            lower_median(self.commands.clone().into()).filter(|_| self.commands.len() >= MIN_WINDOWS)?;
+        if self.commands.len() < MIN_WINDOWS {
+            return None;
+        }
+
+        let median = lower_median(self.commands.clone().into())?;
         Some(median.min(requests.before_fault?.likely))
     }
 }
@@ -297,7 +300,8 @@ impl WatchedFailover {
             let Some((span, first)) = readings.since_first() else { continue };
             let Some(rates) = now.rates_since(first, span) else { continue };
             if member.id == self.traffic.old_primary {
-                (self.traffic.redirects, old) = (rates.redirects, rates);
+                old = rates;
+                self.traffic.redirects = rates.redirects;
                 self.has_kept_clients = self.traffic.is_redirected();
             }
             if !member.is_primary() {
@@ -314,8 +318,10 @@ impl WatchedFailover {
         // Clients with READONLY may go on reading from the previous primary, and commands without keys work there, too.
         let reads = (replica_lookups - self.replica_lookups).max(0.0);
         // It also counts the writes that it replicates. Clients that it redirects may send it anything while they try again.
-        let beyond_writes =
-            commands.filter(|_| !self.traffic.is_redirected()).map_or(0.0, |new| old.commands - new);
+        let beyond_writes = match commands {
+            Some(new) if !self.traffic.is_redirected() => old.commands - new,
+            _ => 0.0,
+        };
         self.traffic.now = commands.map(|commands| commands + (reads + old.published).max(beyond_writes));
     }
 
@@ -341,7 +347,8 @@ impl WatchedFailover {
         let first = readings
             .list_steps()
             .find(|(span, poll, last)| poll.rates_since(last, *span).is_some_and(|it| it.commands >= enough));
-        let since = *self.enough_since.insert(known.or(first.map(|(_, poll, _)| poll.at)).unwrap_or(now));
+        let since = known.or(first.map(|(_, poll, _)| poll.at)).unwrap_or(now);
+        self.enough_since = Some(since);
 
         self.has_returned = now.seconds_since(since) >= CONFIRMING_WINDOWS * limits.failover_traffic_seconds;
         let seconds = since.seconds_since(self.traffic.promoted_at);

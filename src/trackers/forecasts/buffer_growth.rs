@@ -48,7 +48,8 @@ impl BufferGrowth {
             for (kind, means) in BufferKind::ALL.into_iter().zip(means) {
                 let growth = node.measure_buffer(kind) as f32 - means[window];
                 if growth > most && kinds.contains(&kind) {
-                    (fastest, most) = (Some(NodeBuffer { node: node.member.id, kind }), growth);
+                    fastest = Some(NodeBuffer { node: node.member.id, kind });
+                    most = growth;
                 }
             }
         }

@@ -77,10 +77,13 @@ impl ForecastTracker {
         let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
         let is_sample = due > self.samples;
         if is_sample {
-            let missed = due - std::mem::replace(&mut self.samples, due) - 1;
+            let missed = due - self.samples - 1;
+            self.samples = due;
             self.resources.retain(|(id, _), _| missed <= MAX_MISSED && view.member(*id).is_some());
             for history in self.resources.values_mut() {
-                (0..missed).for_each(|_| history.skip_sample());
+                for _ in 0..missed {
+                    history.skip_sample();
+                }
             }
         }
 
@@ -89,7 +92,9 @@ impl ForecastTracker {
         if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
             self.set_usage(view, measure_usage(view, limits, loads, write_rates, &self.syncs));
             if is_sample {
-                self.resources.values_mut().for_each(|history| history.add_sample());
+                for history in self.resources.values_mut() {
+                    history.add_sample();
+                }
                 self.buffers.add_sample(view);
             }
 
@@ -165,7 +170,11 @@ impl ForecastTracker {
 impl ResourceHistory {
     fn skip_sample(&mut self) {
         self.used.add(None);
-        self.contents.iter_mut().flat_map(|both| both.iter_mut()).for_each(|series| series.add(None));
+        if let Some(contents) = &mut self.contents {
+            for series in contents.iter_mut() {
+                series.add(None);
+            }
+        }
     }
 
     /// Adds what was measured as a sample.
@@ -189,7 +198,7 @@ impl ResourceHistory {
         }
 
         // Other checks report a limit that is reached.
-        let trend = trend.filter(|_| usage.used < usage.limit)?;
+        let trend = if usage.used < usage.limit { trend? } else { return None };
         Some(Forecast {
             usage,
             trend: Some(trend),
@@ -200,7 +209,7 @@ impl ResourceHistory {
 
     fn grows_by_buffers(&self, trend: &Trend) -> bool {
         let growth = self.contents.as_ref().and_then(|contents| contents[0].growth_during(trend));
-        growth > Some(trend.per_second / 2.0)
+        growth.is_some_and(|growth| growth > trend.per_second / 2.0)
     }
 
     /// What explains at least half of the growth.
@@ -213,7 +222,11 @@ impl ResourceHistory {
             UsageDetail::Seconds(_) if usage.resource == Resource::Backlog => "more writes",
             UsageDetail::Seconds(_) => "more writes or data",
             UsageDetail::Memory { .. } if self.grows_by_buffers(trend) => "buffers or scripts",
-            UsageDetail::Memory { keys, .. } if new_keys > Some(half * keys / usage.used) => "more keys",
+            UsageDetail::Memory { keys, .. }
+                if new_keys.is_some_and(|new| new > half * keys / usage.used) =>
+            {
+                "more keys"
+            }
             UsageDetail::Memory { .. } if usage.resource == Resource::Memory => "larger values",
             UsageDetail::Memory { .. } => "larger values or fragmentation",
         }

@@ -79,7 +79,10 @@ fn measure_connections(node: Node<'_>) -> Option<Usage> {
 /// A thread that waits for its disk can take more work than its busy share suggests, so its CPU time counts.
 fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Option<Usage> {
     let busy = load.busy.filter(|busy| !busy.is_overstated)?;
-    let used = busy.cpu.filter(|_| busy.is_waiting()).unwrap_or(busy.share);
+    let used = match busy.cpu {
+        Some(cpu) if busy.is_waiting() => cpu,
+        _ => busy.share,
+    };
     let node = node.member.id;
     let resource = Resource::MainThread;
     let limit = limits.busy_ratio;
@@ -87,14 +90,18 @@ fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Opti
 }
 
 fn measure_backlog(node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
+    let limit = node.unsigned("repl_backlog_size")?;
     // A full sync sends no more than the data.
-    let limit = node.unsigned("repl_backlog_size").filter(|size| Some(*size) < node.counted_memory())?;
+    if limit >= node.counted_memory()? {
+        return None;
+    }
+
     Some(new_usage(node, Resource::Backlog, rate * seconds, limit, UsageDetail::Seconds(seconds)))
 }
 
 fn measure_sync_buffer(view: &ClusterView, node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
     let limits = node.replica_buffer_limits()?;
-    let soft = limits.soft.filter(|_| seconds > limits.soft_seconds);
+    let soft = if seconds > limits.soft_seconds { limits.soft } else { None };
     // What is written in the whole sync at the rate that stays above the soft limit for just too long.
     let soft = soft.map(|soft| (soft as f64 * seconds / (seconds - limits.soft_seconds)) as u64);
     let limit =

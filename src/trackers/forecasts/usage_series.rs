@@ -233,7 +233,7 @@ impl UsageSeries {
         let early = median(&differences[..count / 3]);
         let late = median(&differences[count - count / 3..]);
         // Where every day is higher than the one before, a new peak is no news at a finer scale.
-        let expected = self.least_daily_growth().filter(|_| index != HOURS).unwrap_or(0.0);
+        let expected = if index == HOURS { 0.0 } else { self.least_daily_growth().unwrap_or(0.0) };
         (late >= early.max(growth) * MIN_SPEED && peak - growth > self.usual_peak(scale) + expected)
             .then_some(growth)
     }

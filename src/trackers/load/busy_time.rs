@@ -59,7 +59,7 @@ impl Reading {
             return None;
         }
 
-        let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads) > Some(0);
+        let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads).is_some_and(|reads| reads > 0);
         let share = match (elapsed, cpu) {
             (Some(elapsed), _) if has_spun => elapsed,
             // Asking the kernel which clients are ready takes CPU time, too.
@@ -135,8 +135,11 @@ pub(super) struct Calls<'a> {
 impl CommandReading {
     /// `None` unless this poll has read INFO commandstats.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot, reading: Reading) -> Option<Self> {
-        let is_new = snapshot.command_stats_at == Some(snapshot.queried_at);
-        let counts = snapshot.command_counts.as_ref().filter(|_| is_new)?;
+        if snapshot.command_stats_at != Some(snapshot.queried_at) {
+            return None;
+        }
+
+        let counts = snapshot.command_counts.as_ref()?;
         Some(Self {
             reading,
             counters: Counters(Counter::ALL.map(|field| snapshot.unsigned(field).unwrap_or(0))),
@@ -151,9 +154,9 @@ impl CommandReading {
         let commands = self.counts.iter_with(&earlier.counts);
         let mut all = Vec::with_capacity(commands.len());
         for (name, now, before) in commands {
-            let growth = [CallField::Calls, CallField::Micros]
-                .map(|field| span.growth(now.count(field), before.count(field)));
-            if let [Some(count @ 1..), Some(micros)] = growth
+            let growth = |field| span.growth(now.count(field), before.count(field));
+            if let Some(count @ 1..) = growth(CallField::Calls)
+                && let Some(micros) = growth(CallField::Micros)
                 && &**name != "exec"
             {
                 all.push(Calls { name, count: count as f64, seconds: micros as f64 / 1e6 });

@@ -62,11 +62,16 @@ impl<'a> Surroundings<'a> {
         let mut all = 0;
 
         for (member, replies) in view.members.iter().zip(replies) {
-            losing += usize::from(replies.is_some_and(|it| it.lost != 0));
+            if replies.is_some_and(|it| it.lost != 0) {
+                losing += 1;
+            }
+
             let Some(usual) = replies.and_then(ReplyTimes::usual) else { continue };
             new.usual_of_peers = Some(usual.max(new.usual_of_peers.unwrap_or(0.0)));
             let Some(time) = member.snapshot.as_ref().and_then(|it| it.response_time) else { continue };
-            late += usize::from(new.is_late(time.as_secs_f64(), usual));
+            if new.is_late(time.as_secs_f64(), usual) {
+                late += 1;
+            }
             all += 1;
         }
         Self { are_most_late: late > 1 && 2 * late > all, do_most_lose_packets: 2 * losing > all, ..new }
@@ -120,16 +125,17 @@ impl ReplyTimes {
     ) -> Option<SlowReplies> {
         let snapshot = member.snapshot.as_deref()?;
         let at = snapshot.queried_at;
-        let seconds = measure_response(surroundings.view, snapshot).map(|time| time.as_secs_f64());
         let is_missing = member.error_cause().is_some_and(ErrorCause::is_missing_reply)
             || matches!(member.query_error(), Some(QueryError::Busy(_)));
-        let seconds = seconds.filter(|_| !is_missing);
-        if let Some(time) = snapshot.response_time.filter(|_| !is_missing) {
+        let response = if is_missing { None } else { measure_response(surroundings.view, snapshot) };
+        let seconds = response.map(|time| time.as_secs_f64());
+        if !is_missing && let Some(time) = snapshot.response_time {
             self.learn(at, time.as_secs_f64(), busy, surroundings);
         }
 
         let usual = self.usual().or(surroundings.usual_of_peers).unwrap_or(0.0);
-        let concerns_node = self.add_wait(snapshot, busy >= Some(MIN_BUSY), surroundings);
+        let is_busy = busy.is_some_and(|share| share >= MIN_BUSY);
+        let concerns_node = self.add_wait(snapshot, is_busy, surroundings);
         let is_slow =
             concerns_node && seconds.map_or(is_missing, |seconds| surroundings.is_late(seconds, usual));
 

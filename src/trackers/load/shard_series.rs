@@ -38,7 +38,10 @@ impl SeriesTracker {
         }
 
         self.series.latest = self.measure_shards(view, requests, loads);
-        if let Some(before) = self.polled_at.replace(view.polled_at).filter(|_| step > self.series.step) {
+        let previous_poll = self.polled_at.replace(view.polled_at);
+        if step > self.series.step
+            && let Some(before) = previous_poll
+        {
             let pause = view.polled_at.duration_since(before);
             self.finish_steps(step, pause <= interval.mul_f64(MAX_PAUSE_INTERVALS));
         }

@@ -163,18 +163,20 @@ impl Period<'_> {
         let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span).unwrap_or_default();
         let calm = self.calm.map(|time| time.busy).unwrap_or_default();
         // A node that always evicts may as well have waited for its disk.
-        let excess = match self.has_aof && self.calm.is_none_or(|time| time.traffic.evicted_keys > 0.0) {
-            true => busy.cpu.unwrap_or(0.0) - calm.cpu.unwrap_or(0.0),
-            false => busy.share - calm.share,
+        let may_wait_for_disk = self.has_aof && self.calm.is_none_or(|time| time.traffic.evicted_keys > 0.0);
+        let excess = if may_wait_for_disk {
+            busy.cpu.unwrap_or(0.0) - calm.cpu.unwrap_or(0.0)
+        } else {
+            busy.share - calm.share
         };
         if self.growth(Counter::EvictedKeys) > 0.0 && excess * self.span.seconds >= needed {
             return StallCause::Eviction;
         }
 
         let calls = self.now.list_calls_since(self.last, self.span);
-        match calls.iter().any(|calls| &**calls.name == CLIENT_PAUSE) {
-            true => StallCause::Command(CLIENT_PAUSE.into()),
-            false => StallCause::Unknown,
+        if calls.iter().any(|calls| &**calls.name == CLIENT_PAUSE) {
+            return StallCause::Command(CLIENT_PAUSE.into());
         }
+        StallCause::Unknown
     }
 }

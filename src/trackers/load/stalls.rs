@@ -95,8 +95,9 @@ impl RecentStalls {
         }
 
         self.all.retain(|other| !is_alike(other) || other.seconds >= stall.seconds * 2.0);
-        let mut of_node = self.all.iter().enumerate().filter(|(_, other)| other.node == stall.node);
-        if let Some((oldest, _)) = of_node.next().filter(|_| of_node.count() + 1 >= MAX_PER_NODE) {
+        let is_of_node = |other: &Stall| other.node == stall.node;
+        let is_full = self.all.iter().filter(|other| is_of_node(other)).count() >= MAX_PER_NODE;
+        if is_full && let Some(oldest) = self.all.iter().position(is_of_node) {
             self.all.remove(oldest);
         }
         self.all.push(stall);
@@ -110,9 +111,8 @@ impl RecentStalls {
         load: &mut NodeLoad,
         limits: &Limits,
     ) {
-        let (Some(Ok(entries)), Some(snapshot)) = (load.slow_log.clone(), member.snapshot_with_info()) else {
-            return;
-        };
+        let Some(Ok(entries)) = load.slow_log.clone() else { return };
+        let Some(snapshot) = member.snapshot_with_info() else { return };
 
         for entry in entries.iter().rev().filter(|entry| entry.seconds >= find_shortest_stall(limits)) {
             let Some(name) = entry.name.clone().filter(|name| &**name != "exec" && !is_of_module(name))
@@ -129,12 +129,10 @@ impl RecentStalls {
 
             let before = view.polled_at.minus(Duration::from_secs_f64(age));
             let after = before.minus(Duration::from_secs_f64(entry.seconds));
-            let label = Arc::clone(&member.label);
-            let cause = StallCause::Command(name);
             let stall = Stall {
                 node: member.id,
-                label,
-                cause,
+                label: Arc::clone(&member.label),
+                cause: StallCause::Command(name),
                 seconds: entry.seconds,
                 after,
                 before,

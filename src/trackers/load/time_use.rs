@@ -84,9 +84,11 @@ fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
     let mut callable_calls = 0.0;
     for it in calls {
         if it.name.is_script() {
-            (scripts, script_calls) = (scripts + it.seconds, script_calls + it.count);
+            scripts += it.seconds;
+            script_calls += it.count;
         } else if it.name.is_callable_in_scripts() {
-            (callable, callable_calls) = (callable + it.seconds, callable_calls + it.count);
+            callable += it.seconds;
+            callable_calls += it.count;
         }
     }
 

@@ -29,7 +29,9 @@ impl ForgottenNodes {
     /// Compares a view with that of the `last` poll.
     pub(crate) fn update(&mut self, view: &ClusterView, last: &ClusterView) {
         let (Some(table), Some(before)) = (&view.reference_table, &last.reference_table) else { return };
-        let (Self { forgotten_at, returned_at }, now) = (self, view.polled_at);
+        let Self { forgotten_at, returned_at } = self;
+        let now = view.polled_at;
+
         if table.fingerprint != before.fingerprint {
             let gone = before
                 .rows

@@ -82,8 +82,14 @@ impl HitRateTracker {
 
 /// `None` if the node has no earlier reply of the same process.
 fn count_since_last_reply(node: Node<'_>, previous: &PreviousPoll) -> Option<Counts> {
-    let count = |field| previous.growth_since_reset(node.index, node.snapshot, |it| it.unsigned(field));
-    let [hits, misses, evicted] =
-        ["keyspace_hits", "keyspace_misses", "evicted_keys"].map(|field| Some(count(field)?.0 as f32));
-    Some(Counts { seconds: 0.0, hits: hits.unwrap_or(0.0), misses: misses.unwrap_or(0.0), evicted: evicted? })
+    let count = |field| {
+        let (growth, _) = previous.growth_since_reset(node.index, node.snapshot, |it| it.unsigned(field))?;
+        Some(growth as f32)
+    };
+    Some(Counts {
+        seconds: 0.0,
+        hits: count("keyspace_hits").unwrap_or(0.0),
+        misses: count("keyspace_misses").unwrap_or(0.0),
+        evicted: count("evicted_keys")?,
+    })
 }

@@ -82,8 +82,12 @@ impl CallGrowth {
 
 impl Growth<'_> {
     fn find_calls(&self, command: &str) -> CallGrowth {
-        let [now, before] = [self.now, self.before].map(|counts| counts.commands.as_ref()?.find(command));
-        CallGrowth { span: self.span, now: now.unwrap_or_default(), before: before.unwrap_or_default() }
+        let find = |counts: &Counts| counts.commands.as_ref()?.find(command);
+        CallGrowth {
+            span: self.span,
+            now: find(self.now).unwrap_or_default(),
+            before: find(self.before).unwrap_or_default(),
+        }
     }
 
     fn count_errors(&self, code: &str) -> u64 {
@@ -132,12 +136,16 @@ impl NodeCalls {
     /// Adds a reply to INFO. It gives a reading unless its counts by command are those of an earlier poll.
     pub(super) fn update(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
         self.readings.follow(snapshot);
-        if self.queried_at.is_none() || snapshot.command_stats_at > self.queried_at {
+        let has_new_counts =
+            self.queried_at.is_none_or(|last| snapshot.command_stats_at.is_some_and(|at| at > last));
+        if has_new_counts {
             self.add_reading(snapshot, now);
         }
 
         let table_at = snapshot.cluster_nodes.as_ref().ok().map(|reply| reply.queried_at);
-        if let Some(failure) = self.failure.as_mut().filter(|_| table_at >= self.queried_at) {
+        let is_table_current =
+            self.queried_at.is_none_or(|counts_at| table_at.is_some_and(|at| at >= counts_at));
+        if is_table_current && let Some(failure) = &mut self.failure {
             failure.at.get_or_insert(now);
         }
     }
@@ -147,16 +155,17 @@ impl NodeCalls {
             Counts { commands: snapshot.command_counts.clone(), errors: snapshot.error_counts.clone() };
         let previous = self.readings.add(snapshot, now, counts.clone(), Window::PREVIOUS);
         let previous = previous.filter(|(_, before)| before.commands.is_some() == counts.commands.is_some());
-        let after = self.read_at.replace(now).filter(|_| previous.is_some());
+        let after = if previous.is_some() { self.read_at } else { None };
         let (span, before) = previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, Counts::default()));
 
         self.queried_at = snapshot.command_stats_at;
+        self.read_at = Some(now);
         self.has_failure_counts = counts.commands.as_ref().is_some_and(|all| all.has_failures());
 
         let growth = Growth { span, now: &counts, before: &before };
         let migrate = growth.find_calls("migrate");
         let has_successes = migrate.count(CallField::Calls) > migrate.count(CallField::Failed);
-        self.succeeded_after = after.filter(|_| has_successes);
+        self.succeeded_after = if has_successes { after } else { None };
         if let Some(error) = growth.find_source_error(&migrate) {
             self.failure = Some(SourceFailure { error, after, has_successes, at: None });
         }

@@ -54,12 +54,13 @@ pub(super) fn find_cause(
 }
 
 fn explain_missing_reply(failure: &SourceFailure, at: MonotonicTime, target: &NodeCalls) -> MigrateError {
-    let is_reached = target.reached_at > failure.after;
+    let is_reached =
+        target.reached_at.is_some_and(|reached| failure.after.is_none_or(|after| reached > after));
     // In the whole life of a process, earlier calls explain what the target has received.
     let is_proof = failure.after.is_some() || !failure.has_successes;
     if is_reached && is_proof {
         MigrateError::TimedOut
-    } else if !is_reached && target.has_failure_counts && target.read_at >= Some(at) {
+    } else if !is_reached && target.has_failure_counts && target.read_at.is_some_and(|read| read >= at) {
         MigrateError::NotConnected
     } else {
         MigrateError::NoReply
@@ -68,7 +69,8 @@ fn explain_missing_reply(failure: &SourceFailure, at: MonotonicTime, target: &No
 
 fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bool) -> MigrateError {
     // The target can be read a moment after the source, and so show an error one reading earlier.
-    let is_recent = |at: Option<MonotonicTime>| at.is_some() && at >= failure.after;
+    let is_recent =
+        |at: Option<MonotonicTime>| at.is_some_and(|at| failure.after.is_none_or(|after| at >= after));
     let lacks_login = is_recent(target.missing_login_at);
     let refusal = target.refusal.as_ref().filter(|refusal| is_recent(Some(refusal.at)));
 

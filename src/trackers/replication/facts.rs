@@ -32,7 +32,7 @@ pub struct LagDetails {
 impl LagDetails {
     /// Whether the replica has received a whole write that it has not applied.
     pub fn has_complete_write(&self) -> bool {
-        self.max_next_write > 0 && self.unapplied >= Some(self.max_next_write)
+        self.max_next_write > 0 && self.unapplied.is_some_and(|bytes| bytes >= self.max_next_write)
     }
 }
 

@@ -129,7 +129,8 @@ impl FullSyncTracker {
         }
         for follower in view.followers(restart.node) {
             if let Some(replica) = self.replicas.get_mut(&follower.id) {
-                (replica.new_since, replica.is_restarted) = (Some(view.polled_at), false);
+                replica.new_since = Some(view.polled_at);
+                replica.is_restarted = false;
             }
         }
     }
@@ -196,9 +197,10 @@ impl FullSyncTracker {
             return;
         };
 
-        let primary = member.primary.filter(|_| member.role == Some(Role::Replica));
+        let primary = if member.role == Some(Role::Replica) { member.primary } else { None };
         let replica = self.replicas.entry(member.id).or_default();
-        if replica.process.follow(snapshot) && replica.primary == primary {
+        let is_same_process = replica.process.follow(snapshot);
+        if is_same_process && replica.primary == primary {
             return;
         }
 
@@ -208,16 +210,19 @@ impl FullSyncTracker {
             replica.restart_explained_at = None;
         }
         replica.primary = primary;
-        replica.new_since = previous.and(primary).map(|_| view.polled_at);
+        replica.new_since = if previous.is_some() && primary.is_some() { Some(view.polled_at) } else { None };
 
         // If the primary replied later than the replica, the previous poll already counted the full sync.
         let (Some(last), Some(primary)) = (previous, primary.and_then(|id| view.member(id))) else {
             return;
         };
         let mut counted = self.full_syncs.iter_mut().filter(|sync| sync.seen_at == last.polled_at);
-        if let Some(sync) = counted.find(|sync| sync.shard == primary.shard && sync.expected < sync.count)
-            && replica.explain_full_sync(view.polled_at)
-        {
+        let Some(sync) = counted.find(|sync| sync.shard == primary.shard && sync.expected < sync.count)
+        else {
+            return;
+        };
+        let is_explained = replica.explain_full_sync(view.polled_at);
+        if is_explained {
             sync.expected += 1;
         }
     }

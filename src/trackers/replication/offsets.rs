@@ -135,7 +135,9 @@ mod tests {
     #[test]
     fn age_of_a_stopped_replica_stays_known_beyond_the_kept_samples() {
         let mut track = OffsetSeries { replica_offset: Some(1000), ..OffsetSeries::default() };
-        (0..500).for_each(|poll| track.push("a", OffsetSample { at: at(poll as f64), offset: poll * 100 }));
+        for poll in 0..500 {
+            track.push("a", OffsetSample { at: at(poll as f64), offset: poll * 100 });
+        }
         assert!(!track.starts_after(1000) && track.starts_after(999));
         assert_eq!((lag_seconds(&track, 1000, at(500.0), 1), track.samples.len()), (490.0, MAX_SAMPLES));
     }
@@ -175,7 +177,8 @@ mod tests {
     let mut offset = 1000;
                 let mut history = vec![(written_at, offset)];
                 for (pause, bytes) in writes {
-                    (written_at, offset) = (written_at + pause, offset + bytes);
+                written_at += pause;
+                offset += bytes;
                     history.push((written_at, offset));
                 }
                 let offset_after = |seconds| history.iter().rfind(|(at, _)| *at <= seconds).unwrap().1;

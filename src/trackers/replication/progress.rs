@@ -97,7 +97,8 @@ impl ReplicaProgress {
         let was_missing = self.first_missing.filter(|sample| sample.offset > now.applied);
         self.first_missing = was_missing.or_else(|| primary.first_after(now.applied));
         if age < KEEPS_UP_SECONDS && !primary.starts_after(now.applied) {
-            (self.is_after_link_loss, self.written_before) = (false, primary.rate());
+            self.is_after_link_loss = false;
+            self.written_before = primary.rate();
         }
 
         let missing_since = self.first_missing.map(|sample| sample.at.max(self.linked_at));
@@ -115,22 +116,24 @@ impl ReplicaProgress {
             rates: now.measure_rates_since(&first),
             written_before: self.written_before,
             fastest_replies: replies.reduce(|one, other| (one.0.min(other.0), one.1.min(other.1))),
-            has_delayed_fsyncs: first.delayed_fsyncs.is_some() && now.delayed_fsyncs > first.delayed_fsyncs,
+            has_delayed_fsyncs: now
+                .delayed_fsyncs
+                .zip(first.delayed_fsyncs)
+                .is_some_and(|(now, first)| now > first),
         }
     }
 
     /// Starts again after a failover, and after a restart of the replica between two polls.
     fn follow_history(&mut self, now: &Position, primary: &OffsetSeries) {
-        if self
-            .positions
-            .back()
-            .is_some_and(|last| self.replid != primary.replid || now.applied < last.applied)
+        if let Some(last) = self.positions.back()
+            && (self.replid != primary.replid || now.applied < last.applied)
         {
             *self = Self::after_link_loss();
         }
 
         if self.positions.is_empty() {
-            (self.replid, self.linked_at) = (primary.replid.clone(), now.at);
+            self.replid = primary.replid.clone();
+            self.linked_at = now.at;
         }
     }
 }

@@ -176,9 +176,10 @@ impl Attribution<'_> {
         let own_errors: f64 =
             errors.0.iter().filter(|(code, _)| is_own_error(code)).map(|(_, count)| count).sum();
         let failed_functions = self.scripts.iter().filter(|calls| calls.name.starts_with("fcall"));
-        let missing_functions = match self.growth.lacks_functions {
-            true => errors.sum(&["ERR"]).min(failed_functions.map(|calls| calls.failed).sum()),
-            false => 0.0,
+        let missing_functions = if self.growth.lacks_functions {
+            errors.sum(&["ERR"]).min(failed_functions.map(|calls| calls.failed).sum())
+        } else {
+            0.0
         };
 
         let requests = self.commands.iter().filter(|calls| calls.name.is_request());

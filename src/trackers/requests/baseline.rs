@@ -143,17 +143,22 @@ impl Baseline {
 
         self.levels.push_back((now, level));
         self.levels.drain(..self.levels.len().saturating_sub(MAX_LEVELS));
-        if let Some(usual) = self.usual().filter(|_| !self.is_learning(now)) {
+        if !self.is_learning(now)
+            && let Some(usual) = self.usual()
+        {
             self.add_lowest(usual.successful, now);
         }
 
         let mut commands = std::mem::take(&mut self.commands);
-        commands.values_mut().for_each(|rate| *rate = 0.0);
+        for rate in commands.values_mut() {
+            *rate = 0.0;
+        }
         for command in
             rates.commands.iter().filter(|it| it.successful > 0.0 && it.failed_share() <= 1.0 - WORKING_SHARE)
         {
             // A name from a state file is replaced with the one that all nodes share.
-            if commands.remove(&command.name).is_some() || commands.len() < MAX_COMMANDS {
+            let was_known = commands.remove(&command.name).is_some();
+            if was_known || commands.len() < MAX_COMMANDS {
                 commands.insert(command.name.clone(), command.successful as f32);
             }
         }

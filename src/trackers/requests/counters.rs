@@ -85,9 +85,13 @@ impl Counters {
     /// Forgets what only the previous poll has shown.
     pub(super) fn start_poll(&mut self) {
         let requests = &mut self.requests;
-        (requests.latest, requests.since_last_reply, requests.redirects) = (None, None, None);
+        requests.latest = None;
+        requests.since_last_reply = None;
+        requests.redirects = None;
+
         self.has_missed_poll = self.activity.is_none();
-        (self.step, self.activity) = (None, None);
+        self.step = None;
+        self.activity = None;
     }
 
     /// The successful requests per second. The last counts by command may be older than a fall, which INFO shows at once.
@@ -120,7 +124,8 @@ impl Counters {
         if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
             self.readings.clear();
             self.processed.clear();
-            (self.requests.recent, self.requests.errors) = (None, None);
+            self.requests.recent = None;
+            self.requests.errors = None;
             self.poll_requests = PollRequests::default();
         } else if continuity == Continuity::Continued {
             return;

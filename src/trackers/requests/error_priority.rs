@@ -66,7 +66,7 @@ impl NodeRates<'_> {
         let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
 
         // A share of all requests would be mostly old errors.
-        let named = broken.clone().filter(|_| new.sum < all / 2.0);
+        let named = if new.sum < all / 2.0 { broken.clone() } else { None };
         let Some(failure) = named.or_else(|| self.find_notable_share(new.sum, &new.commands)).or(broken)
         else {
             let failure = self
@@ -107,7 +107,10 @@ impl NodeRates<'_> {
         let rates = self.rates;
         let refused = self.rates.refused_logins();
         let tolerated = self.is_frequent(refused).then_some(ErrorLevel::Tolerated);
-        let Some(usual) = self.usual.filter(|_| self.have_refused_logins_risen()) else { return tolerated };
+        let Some(usual) = self.usual else { return tolerated };
+        if !self.have_refused_logins_risen() {
+            return tolerated;
+        }
 
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
         let lacks_clients = self.level.clients <= FEWER_CLIENTS * usual.clients;

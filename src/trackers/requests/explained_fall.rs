@@ -44,9 +44,10 @@ impl NodeRates<'_> {
     /// send.
     fn have_errors_replaced_requests(&self, usual: Level) -> bool {
         let failed_scripts = CommandRates::sum_scripts(&self.new_errors.commands).failed;
-        let reads = match self.is_most(self.outside.failed_scripts_elsewhere) {
-            true => READS_PER_SCRIPT_FAILING_EVERYWHERE,
-            false => READS_PER_FAILED_SCRIPT,
+        let reads = if self.is_most(self.outside.failed_scripts_elsewhere) {
+            READS_PER_SCRIPT_FAILING_EVERYWHERE
+        } else {
+            READS_PER_FAILED_SCRIPT
         };
         usual.successful - self.level.successful <= REQUESTS_PER_ERROR * self.new_errors.sum
             || (self.is_most(failed_scripts) && usual.reads - self.level.reads <= reads * failed_scripts)

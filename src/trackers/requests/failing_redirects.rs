@@ -99,7 +99,8 @@ fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTi
     let since = now.minus(Duration::from_secs_f64(seconds));
     let streak =
         streak.get_or_insert(Streak { since, until: now, count: 0.0, doubtful: 0.0, is_reported: false });
-    (streak.until, streak.count) = (now, streak.count + rate * seconds);
+    streak.until = now;
+    streak.count += rate * seconds;
 }
 
 impl Streak {
@@ -117,7 +118,8 @@ impl Streak {
             return None;
         }
 
-        let is_new = !std::mem::replace(&mut self.is_reported, true);
+        let is_new = !self.is_reported;
+        self.is_reported = true;
         Some(FailingRedirects {
             code,
             since: self.since,

@@ -37,9 +37,11 @@ impl LockoutOnset {
         }
 
         if !node.have_requests_collapsed() {
+            self.busy_at = Some(now);
             // Clients wait between their attempts, so the refusals have ended only when requests succeed.
-            (self.busy_at, self.refused_since) =
-                (Some(now), self.refused_since.filter(|_| have_refusals_risen));
+            if !have_refusals_risen {
+                self.refused_since = None;
+            }
             if !node.has_fallen_to(node.limits.fallen_requests_ratio) {
                 self.refused_before = refused;
             }

@@ -79,7 +79,9 @@ impl NewErrors {
     /// Lowers the errors to at most so many per second.
     pub(super) fn limit_to(&mut self, most: f64) {
         self.sum = self.sum.min(most);
-        self.commands.iter_mut().for_each(|command| command.failed = command.failed.min(most));
+        for command in &mut self.commands {
+            command.failed = command.failed.min(most);
+        }
     }
 }
 

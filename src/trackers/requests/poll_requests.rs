@@ -35,7 +35,8 @@ impl PollRequests {
         seconds: f64,
         latest: Option<&RequestRates>,
     ) -> Option<Step> {
-        let processed = processed + std::mem::replace(&mut self.early, processed.min(0.0));
+        let early = std::mem::replace(&mut self.early, processed.min(0.0));
+        let processed = processed + early;
         let usual_others = self.estimate_others();
         let estimate = (processed / seconds - usual_others).max(0.0);
 
@@ -43,8 +44,10 @@ impl PollRequests {
             (Some(latest), known) => {
                 let exact = (latest.successful - latest.slot_lookups).max(0.0);
                 let others = latest.processed - exact;
-                (self.known, self.others) =
-                    (Some(exact), [others, if known.is_some() { self.others[0] } else { others }]);
+                let earlier_others = if known.is_some() { self.others[0] } else { others };
+                self.known = Some(exact);
+                self.others = [others, earlier_others];
+
                 let polls = latest.seconds / seconds;
                 if known.is_none() || polls < 1.5 {
                     exact

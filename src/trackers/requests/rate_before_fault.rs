@@ -106,7 +106,8 @@ impl RecentRequests {
         }
 
         self.new_seconds += seconds;
-        (self.request_share, self.measured_at) = (request_share as f32, Some(now));
+        self.request_share = request_share as f32;
+        self.measured_at = Some(now);
     }
 
     /// `None` until some seconds were measured.
@@ -126,7 +127,8 @@ impl RecentRequests {
         let has_jumped = has_ended || has_changed(likely, last, seconds);
         if is_changing || has_jumped {
             let next = (2.0 * last - recent).max(0.0);
-            (low, high) = (low.min(last).min(next), high.max(last).max(next));
+            low = low.min(last).min(next);
+            high = high.max(last).max(next);
         }
         if has_jumped {
             likely = last;
@@ -147,7 +149,8 @@ fn join_steps(steps: &mut impl Iterator<Item = Step>, wanted: f64) -> Option<(f6
     let mut commands = 0.0;
     let mut seconds = 0.0;
     for step in steps {
-        (commands, seconds) = (commands + f64::from(step.commands), seconds + f64::from(step.seconds));
+        commands += f64::from(step.commands);
+        seconds += f64::from(step.seconds);
         // Polls start slightly early or late.
         if seconds >= wanted - 0.5 {
             break;

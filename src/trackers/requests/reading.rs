@@ -269,14 +269,21 @@ fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) ->
     let commands = now.iter_with(before);
     let mut calls = Vec::with_capacity(commands.len());
     for (name, now, before) in commands {
-        let counts = [CallField::Calls, CallField::Failed, CallField::Rejected]
-            .map(|field| span.count(now.count(field), before.count(field)));
-        if counts == [0; 3] {
+        let count = |field| span.count(now.count(field), before.count(field));
+        let executed = count(CallField::Calls);
+        let failed = count(CallField::Failed);
+        let rejected = count(CallField::Rejected);
+        if executed == 0 && failed == 0 && rejected == 0 {
             continue;
         }
-        let [executed, failed, rejected] = counts.map(|count| count as f64);
-        let has_ever_succeeded = now.count(CallField::Calls) > now.count(CallField::Failed);
-        calls.push(Calls { name, executed, failed, rejected, has_ever_succeeded });
+
+        calls.push(Calls {
+            name,
+            executed: executed as f64,
+            failed: failed as f64,
+            rejected: rejected as f64,
+            has_ever_succeeded: now.count(CallField::Calls) > now.count(CallField::Failed),
+        });
     }
     calls
 }

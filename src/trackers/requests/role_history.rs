@@ -60,7 +60,7 @@ impl RoleHistory {
         let node = NodeRates { rates, new_errors, level, outside, baseline: &self.baseline, usual, limits };
         let is_lockout = self.lockout.update(&node, now);
         let found = node.find_level(is_lockout);
-        self.stop = self.find_stop(level, now).filter(|_| member.owns_slots());
+        self.stop = if member.owns_slots() { self.find_stop(level, now) } else { None };
 
         let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
         if !outside.is_abnormal

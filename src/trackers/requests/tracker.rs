@@ -72,10 +72,12 @@ impl RequestTracker {
         let is_any_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
 
         let replied = self.add_replies(view, limits);
-        let owners = view.owners().filter_map(|owner| self.counters.get(&owner.id));
-        let (load, failed_scripts) = owners.fold((0.0, 0.0), |sum, counters| {
-            (sum.0 + counters.estimate_load(), sum.1 + counters.sum_failed_scripts())
-        });
+        let mut load = 0.0;
+        let mut failed_scripts = 0.0;
+        for counters in view.owners().filter_map(|owner| self.counters.get(&owner.id)) {
+            load += counters.estimate_load();
+            failed_scripts += counters.sum_failed_scripts();
+        }
 
         for (member, signs) in view.members.iter().zip(conditions.signs) {
             let counters = self.counters.entry(member.id).or_default();
@@ -86,8 +88,8 @@ impl RequestTracker {
             let usual = role.baseline.usual();
             let is_impaired = loses_requests || is_slow;
 
-            if let Some(rates) =
-                counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
+            if counters.requests.latest.is_some()
+                && let Some(rates) = counters.requests.recent.clone()
             {
                 let subtract_own = |sum: f64, own: f64| if member.owns_slots() { sum - own } else { sum };
                 let outside = OutsideFacts {
@@ -105,8 +107,9 @@ impl RequestTracker {
             let requests = &mut counters.requests;
             requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
             requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
-            (requests.stop, requests.is_impaired, requests.loses_requests) =
-                (role.stop, is_impaired, loses_requests);
+            requests.stop = role.stop;
+            requests.is_impaired = is_impaired;
+            requests.loses_requests = loses_requests;
             requests.follow_refusals(view.polled_at);
         }
 
@@ -164,11 +167,8 @@ impl RequestTracker {
         let may_wait = self.stuck_since.is_some_and(|since| now.seconds_since(since) < MAX_WAITING_SECONDS);
 
         for (member, signs) in members {
-            let (Some(counters), Some(role)) =
-                (self.counters.get_mut(&member.id), self.roles.get_mut(&member.id))
-            else {
-                continue;
-            };
+            let Some(counters) = self.counters.get_mut(&member.id) else { continue };
+            let Some(role) = self.roles.get_mut(&member.id) else { continue };
 
             let of_others = may_wait.then_some(if is_blocked { Onset::Sudden } else { Onset::Gradual });
             match (find_onset(member, signs, counters, conditions).or(of_others), counters.step) {
@@ -206,7 +206,8 @@ impl RequestTracker {
             let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
             replied.push(reply.is_some());
             let Some((snapshot, reading)) = reply else { continue };
-            if self.old_errors.take_unread(member.id, &reading) && !role.has_seen_errors_begin() {
+            let was_unread = self.old_errors.take_unread(member.id, &reading);
+            if was_unread && !role.has_seen_errors_begin() {
                 lifetimes.add(&reading);
             }
             counters.add_reply(snapshot, &reading, &role.baseline, limits);
@@ -231,7 +232,8 @@ impl RequestTracker {
         self.old_errors.read_again();
         for role in self.roles.values_mut() {
             role.baseline.forget_levels();
-            (role.stop, role.recent) = (None, RecentRequests::default());
+            role.stop = None;
+            role.recent = RecentRequests::default();
         }
     }
 }

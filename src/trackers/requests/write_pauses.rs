@@ -143,9 +143,8 @@ impl OwnerState {
     /// `step` has the previous reading.
     fn update(&mut self, id: NodeId, now: Reading, step: Option<(Span, Reading)>, pauses: &mut WritePauses) {
         let before = step.map(|(_, before)| before);
-        if now.is_migrating
-            || step.is_some_and(|(span, before)| span.growth(now.handovers, before.handovers) > Some(0))
-        {
+        let new_handovers = step.and_then(|(span, before)| span.growth(now.handovers, before.handovers));
+        if now.is_migrating || new_handovers.is_some_and(|count| count > 0) {
             self.planned_at = Some(now.at);
         }
 
@@ -166,7 +165,9 @@ impl OwnerState {
         let is_likely = self.pause.is_some() || (has_new_call && (has_stopped || before.is_none()));
         if self.may_list(now.at) && (is_likely || self.has_unexplained_clients(now, has_stopped)) {
             pauses.to_list.insert(id);
-            pauses.to_watch.extend(is_likely.then_some(id));
+            if is_likely {
+                pauses.to_watch.insert(id);
+            }
         }
 
         let failure = self.failure.map(|(failure, _)| failure);
@@ -193,7 +194,8 @@ impl OwnerState {
         // A client that is missing in the list may have timed out in a pause.
         let blocked =
             if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
-        (self.healthy_list, self.lists_in_a_row) = (Some(Reading { blocked, ..before }), in_a_row);
+        self.healthy_list = Some(Reading { blocked, ..before });
+        self.lists_in_a_row = in_a_row;
         if blocked >= self.count_usual() {
             self.usual = Some((blocked, before.at));
         }
@@ -204,14 +206,14 @@ impl OwnerState {
         let Some(pause) = self.pause else { return };
         let was_listed = pause.seen_at == before.at;
         let has_more_clients = now.blocked > pause.clients.waiting;
-        let goes_on = match now.changes > before.changes {
+        let goes_on = if now.changes > before.changes {
             // It is the next of several pauses.
-            true => was_listed && has_more_clients && now.blocked > self.count_usual(),
+            was_listed && has_more_clients && now.blocked > self.count_usual()
+        } else if self.failure.is_some() && has_more_clients {
             // The clients that pile up can make the list too long, or leave no connection for it.
-            false if self.failure.is_some() && has_more_clients => true,
-            false => {
-                now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
-            }
+            true
+        } else {
+            now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
         };
 
         self.pause = goes_on.then_some(pause);

@@ -108,7 +108,8 @@ impl WatchedProcess {
         self.label = Arc::clone(&member.label);
         self.last_seen = read_last_seen(view, member, snapshot);
         self.can_be_replaced |= snapshot.id().is_some();
-        (self.was_polled_since, self.silence) = (false, Silence::default());
+        self.was_polled_since = false;
+        self.silence = Silence::default();
 
         let work = view.replying_node(member.id).and_then(Work::from_reply);
         if matches!(work, Some(Work::ReceivingSync | Work::Loading)) {
@@ -142,7 +143,11 @@ impl WatchedProcess {
 
     /// Adds a poll without a reply to INFO.
     pub(super) fn add_silence(&mut self, view: &ClusterView, member: &Member) {
-        let Some(cause) = member.error_cause().filter(|_| !self.silence.has_ended) else { return };
+        if self.silence.has_ended {
+            return;
+        }
+        let Some(cause) = member.error_cause() else { return };
+
         if member.is_busy() || cause.is_missing_reply() {
             self.silence.blocked_polls = self.silence.blocked_polls.saturating_add(1);
         } else if cause == ErrorCause::ConnectTimeout {

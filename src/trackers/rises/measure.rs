@@ -98,9 +98,9 @@ pub(super) fn measure_commands(
             continue;
         }
 
-        let [calls, micros] = [CallField::Calls, CallField::Micros]
-            .map(|field| span.rate(now.count(field), before.count(field)).unwrap_or(0.0) as f32);
-        let time = micros / 1e6;
+        let rate = |field| span.rate(now.count(field), before.count(field)).unwrap_or(0.0) as f32;
+        let calls = rate(CallField::Calls);
+        let time = rate(CallField::Micros) / 1e6;
         let is_notable = calls >= ITEMS.floor || time >= TIME.floor;
         if is_notable && name.kind() == CommandKind::Overhead && may_be_own(name, calls) {
             continue;

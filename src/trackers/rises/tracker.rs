@@ -71,7 +71,9 @@ impl RiseTracker {
         for (member, signs) in view.members.iter().zip(signs) {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
             node.follow_presence(member, signs, now);
-            disturbed.extend((now < node.disturbed_until).then_some(&member.shard));
+            if now < node.disturbed_until {
+                disturbed.insert(&member.shard);
+            }
         }
 
         for member in &view.members {
@@ -102,10 +104,13 @@ impl NodeNumbers {
             *self = Self { rises: std::mem::take(&mut self.rises), ..Self::default() };
         }
 
-        let has_restarted = self.readings.last().is_some()
-            && member
-                .snapshot_with_info()
-                .is_some_and(|it| self.readings.follow(it) == Continuity::Restarted);
+        let mut has_restarted = false;
+        if self.readings.last().is_some()
+            && let Some(snapshot) = member.snapshot_with_info()
+        {
+            has_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
+        }
+
         let is_away = member.snapshot.is_some() && signs.may_block_clients();
         if has_new_role || has_restarted || (is_away && !self.is_away) {
             self.disturbed_until = now.plus(DISTURBANCE);
@@ -113,7 +118,8 @@ impl NodeNumbers {
             self.disturbed_until = now.plus(SAME_TIME);
         }
 
-        (self.is_primary, self.is_away) = (Some(member.is_primary()), is_away);
+        self.is_primary = Some(member.is_primary());
+        self.is_away = is_away;
     }
 
     /// Returns the rises in the reply of this poll. `samples` is an empty buffer.

@@ -54,15 +54,15 @@ impl SettingTracker {
 
 /// Whether a change enlarges the replication backlog, or the hard limit of the output buffer for replicas.
 fn is_larger_buffer([setting, before, now]: &[String; 3]) -> bool {
-    let [before, now] = [before, now].map(|value| match &**setting {
+    let parse_size = |value: &str| match &**setting {
         BACKLOG_SIZE => value.parse::<u64>().ok(),
         OUTPUT_BUFFER_LIMIT => {
             let mut words = value.split(' ').skip_while(|word| !matches!(*word, "slave" | "replica"));
             words.nth(1)?.parse().ok()
         }
         _ => None,
-    });
-    before.zip(now).is_some_and(|(before, now)| 0 < before && before < now)
+    };
+    parse_size(before).zip(parse_size(now)).is_some_and(|(before, now)| 0 < before && before < now)
 }
 
 /// The settings of a node, unless they are the `known` ones. Without CONFIG GET, they are those that INFO shows.

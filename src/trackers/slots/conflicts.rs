@@ -28,12 +28,12 @@ pub(crate) fn update_conflicts(conflicts: &mut SlotConflicts, view: &ClusterView
         let common = first_slots.intersection(second_slots);
         let mut sets = previous.remove(&(first, second)).unwrap_or_default();
         // A table of an earlier poll can keep a conflict, and confirms none.
-        if [first, second]
-            .iter()
-            .filter_map(|id| view.member(*id)?.snapshot.as_ref())
-            .any(|it| it.has_old_table())
-        {
-            sets.iter_mut().take(1).for_each(|last| *last = last.intersection(&common));
+        let has_old_table =
+            |id| view.member(id).and_then(|it| it.snapshot.as_ref()).is_some_and(|it| it.has_old_table());
+        if has_old_table(first) || has_old_table(second) {
+            if let Some(newest) = sets.first_mut() {
+                *newest = newest.intersection(&common);
+            }
         } else {
             sets.truncate(MAX_POLLS - 1);
             sets.insert(0, common);

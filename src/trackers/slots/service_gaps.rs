@@ -77,7 +77,9 @@ impl GapTracker {
             if let Some(since) = stalled.silent_since {
                 let is_meant =
                     |gap: &Gap| gap.owner.as_ref() == Some(&stalled.owner) && gap.began_at >= since;
-                self.select_gaps(is_meant).for_each(|gap| gap.is_confirmed = true);
+                for gap in self.select_gaps(is_meant) {
+                    gap.is_confirmed = true;
+                }
             }
             let is_open = self.open.iter().any(|open| !open.gap.slots.is_disjoint(&stalled.slots));
             if !is_open {
@@ -91,7 +93,9 @@ impl GapTracker {
         for restart in new.iter().filter(|restart| restart.last_seen.was_owner) {
             let is_before =
                 |gap: &Gap| gap.owner.as_ref() == Some(&restart.label) && gap.began_at > restart.last_seen.at;
-            self.select_gaps(is_before).for_each(|gap| gap.is_confirmed = true);
+            for gap in self.select_gaps(is_before) {
+                gap.is_confirmed = true;
+            }
 
             let Some(owner) = view.member(restart.node) else { continue };
             let is_observed =

@@ -32,15 +32,26 @@ pub(super) struct Start {
 impl Dataset {
     /// Adds a poll, and returns the start that it is the first to show. A node that is loading has only a part of its keys.
     pub(super) fn update(&mut self, member: &Member, now: MonotonicTime) -> Option<Start> {
-        let snapshot = member.snapshot_with_info().filter(|_| !member.is_loading())?;
+        if member.is_loading() {
+            return None;
+        }
+
+        let snapshot = member.snapshot_with_info()?;
         let keys = member.keys()?;
         let keys_without_ttl = count_keys_without_ttl(snapshot);
         let process = self.process.get_or_insert_with(|| Process::from_snapshot(snapshot));
-        let start = (!process.follow(snapshot)).then(|| Start {
-            has_all_keys: self.has_aof && member.has_aof() && !self.is_shortened(member, keys_without_ttl),
-            was_empty: self.keys == 0,
-            unexplained_fall_at: self.unexplained_fall_at.take(),
-        });
+        let is_same_process = process.follow(snapshot);
+        let start = if is_same_process {
+            None
+        } else {
+            Some(Start {
+                has_all_keys: self.has_aof
+                    && member.has_aof()
+                    && !self.is_shortened(member, keys_without_ttl),
+                was_empty: self.keys == 0,
+                unexplained_fall_at: self.unexplained_fall_at.take(),
+            })
+        };
 
         if snapshot.command_stats_at == Some(snapshot.queried_at) {
             self.unexplained_fall_at = None;
@@ -48,7 +59,9 @@ impl Dataset {
             self.unexplained_fall_at = Some(now);
         }
 
-        (self.has_aof, self.keys, self.keys_without_ttl) = (member.has_aof(), keys, keys_without_ttl);
+        self.has_aof = member.has_aof();
+        self.keys = keys;
+        self.keys_without_ttl = keys_without_ttl;
         start
     }
 

@@ -24,12 +24,15 @@ pub(super) fn update(states: &mut BTreeMap<NodeId, AofState>, node: Node<'_>, no
     let sizes = node.unsigned("aof_base_size").zip(node.unsigned("aof_current_size"));
     let state =
         states.entry(node.member.id).or_insert(AofState { sizes, rewriting_since: None, begun_at: None });
-    let is_replaced = match (std::mem::replace(&mut state.sizes, sizes), sizes) {
+    let is_replaced = match (state.sizes, sizes) {
         // A restart sets the size of the base to that of all files.
-        (Some(before), Some((base, current))) => current < before.1 || (base != before.0 && base < before.1),
+        (Some((old_base, old_total)), Some((base, total))) => {
+            total < old_total || (base != old_base && base < old_total)
+        }
         (None, Some(_)) => true,
         (_, None) => false,
     };
+    state.sizes = sizes;
 
     if is_replaced {
         state.begun_at = Some(state.rewriting_since.take().unwrap_or(now));

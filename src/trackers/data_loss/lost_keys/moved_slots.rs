@@ -127,7 +127,8 @@ impl MoveTracker {
             let slots = &open.loss.slots;
             let counted =
                 owners_of(view, slots).all(|owner| self.is_counted(owner)).then(|| self.sum_counts(slots));
-            if open.update(view, counted, &mut to_count) {
+            let is_still_open = open.update(view, counted, &mut to_count);
+            if is_still_open {
                 self.losses.push(open);
             }
         }
@@ -164,7 +165,9 @@ impl MoveTracker {
                 Some(member) => holder.slots.difference(&member.slots),
                 None => holder.slots.clone(),
             };
-            left.extend(released.intersection(&view.coverage.covered).non_empty().map(|slots| (*id, slots)));
+            if let Some(slots) = released.intersection(&view.coverage.covered).non_empty() {
+                left.push((*id, slots));
+            }
         }
 
         for (id, slots) in left {
@@ -216,8 +219,11 @@ impl MoveTracker {
         let keys = if is_all { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
         moved.loss.keys_before = moved.loss.keys_before.saturating_add(keys).min(moved.before[&id]);
         moved.loss.slots = moved.loss.slots.union(&slots);
-        (moved.unchanged_polls, moved.uncounted) = (0, moved.loss.slots.clone());
-        self.moves.extend(Some(moved).filter(|_| holder.has_failed || unseen < MAX_COMPARED_TIME));
+        moved.unchanged_polls = 0;
+        moved.uncounted = moved.loss.slots.clone();
+        if holder.has_failed || unseen < MAX_COMPARED_TIME {
+            self.moves.push(moved);
+        }
 
         if let Some(holder) = self.holders.get_mut(&id) {
             holder.slots = kept;
@@ -273,14 +279,18 @@ impl MoveTracker {
         for moved in self.moves.iter_mut().filter(|moved| moved.unchanged_polls >= SETTLED_POLLS) {
             moved.uncounted = moved.uncounted.difference(slots);
         }
-        self.losses.iter_mut().for_each(|open| open.add_count(slots));
+        for open in &mut self.losses {
+            open.add_count(slots);
+        }
 
         if self.counts.is_empty() && keys_by_slot.iter().all(|(_, keys)| *keys == 0) {
             return;
         }
 
         self.counts.resize(SLOT_COUNT.into(), 0);
-        slots.iter().for_each(|slot| self.counts[usize::from(slot)] = 0);
+        for slot in slots.iter() {
+            self.counts[usize::from(slot)] = 0;
+        }
         for (slot, keys) in keys_by_slot.iter().filter(|(slot, _)| slots.contains(*slot)) {
             self.counts[usize::from(*slot)] = u32::try_from(*keys).unwrap_or(u32::MAX);
         }
@@ -321,7 +331,9 @@ impl MoveTracker {
         }
 
         // The old owner may have kept the keys.
-        to_count.extend((moved.unchanged_polls == SETTLED_POLLS).then_some(moved.loss.old_owner));
+        if moved.unchanged_polls == SETTLED_POLLS {
+            to_count.insert(moved.loss.old_owner);
+        }
         to_count.extend(owners_of(view, &moved.uncounted).map(|owner| owner.id));
         is_loss(moved.loss.keys_before, highest).then_some(highest)
     }

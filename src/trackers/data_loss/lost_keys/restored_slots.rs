@@ -52,8 +52,9 @@ impl OpenLoss {
         self.add_totals(&owners);
 
         if let Some(counted) = counted
-            && self.uncounted.take_if(|(slots, _)| slots.is_empty()).is_some()
+            && self.uncounted.as_ref().is_some_and(|(slots, _)| slots.is_empty())
         {
+            self.uncounted = None;
             self.keys = subtract(counted, 0);
             return self.is_most_lost();
         }

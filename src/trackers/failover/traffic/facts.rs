@@ -43,7 +43,7 @@ impl FailoverTraffic {
 
     /// Whether clients still send commands to the previous primary.
     pub fn is_redirected(&self) -> bool {
-        self.redirects >= Some(MIN_REDIRECTS)
+        self.redirects.is_some_and(|rate| rate >= MIN_REDIRECTS)
     }
 }
 

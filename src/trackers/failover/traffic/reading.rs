@@ -38,8 +38,8 @@ pub(super) struct Rates {
 impl Reading {
     pub(super) fn from_member(member: &Member, requests: &NodeRequests) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
-        let [hits, misses] =
-            ["keyspace_hits", "keyspace_misses"].map(|key| snapshot.unsigned(key).unwrap_or(0));
+        let hits = snapshot.unsigned("keyspace_hits").unwrap_or(0);
+        let misses = snapshot.unsigned("keyspace_misses").unwrap_or(0);
         let cluster_info = member.cluster_info()?;
         let peers = cluster_info.known_nodes.saturating_sub(1).max(1);
 

@@ -177,7 +177,7 @@ mod tests {
     #[test]
     fn extreme_values_become_neither_zero_nor_unknown() {
         assert_eq!([None, Some(f64::NAN), Some(0.0)].map(store), [None, None, Some(0.0)]);
-        assert!(store(Some(1e-300)) > Some(0.0));
-        assert!(store(Some(1e300)) > Some(4e9));
+        assert!(store(Some(1e-300)).unwrap() > 0.0);
+        assert!(store(Some(1e300)).unwrap() > 4e9);
     }
 }

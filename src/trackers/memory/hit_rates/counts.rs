@@ -15,8 +15,11 @@ impl Counts {
     /// Adds up the newest steps until the sum is enough, or all of them. Returns the older steps, too.
     pub(super) fn sum_newest(mut steps: &[Self], is_enough: impl Fn(Self) -> bool) -> (&[Self], Self) {
         let mut sum = Self::default();
-        while let Some((newest, older)) = steps.split_last().filter(|_| !is_enough(sum)) {
-            (steps, sum) = (older, sum.plus(*newest));
+        while let Some((newest, older)) = steps.split_last()
+            && !is_enough(sum)
+        {
+            steps = older;
+            sum = sum.plus(*newest);
         }
         (steps, sum)
     }

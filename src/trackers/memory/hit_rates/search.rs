@@ -59,9 +59,10 @@ pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bo
         }
         recent = recent.plus(*step);
 
-        let may_count = match has_lost_keys {
-            true => recent.covers(MIN_SECONDS_AFTER_LOSS),
-            false => recent.covers(MIN_SECONDS) && recent.evicted > 0.0,
+        let may_count = if has_lost_keys {
+            recent.covers(MIN_SECONDS_AFTER_LOSS)
+        } else {
+            recent.covers(MIN_SECONDS) && recent.evicted > 0.0
         };
         if may_count
             && let Some(found) = compare(earlier, steps, start, recent)
@@ -89,10 +90,13 @@ pub(super) fn sum_past(earlier: Counts, steps: &[Counts], seconds: f32) -> Count
 /// find all of its keys or none. The median ignores the steps at which the hit rate has really changed.
 pub(super) fn measure_dispersion(steps: &[Counts]) -> f64 {
     let with_reads = Vec::from_iter(steps.iter().filter(|step| step.reads() > 0.0));
-    let differences = Vec::from_iter(with_reads.windows(2).map(|pair| pair[0].measure_difference(*pair[1])));
     // The median of a few values may be the real change.
-    let median = lower_median(differences).filter(|_| with_reads.len() > 2);
-    median.map_or(1.0, |median| (median / MEDIAN_BY_CHANCE).max(1.0))
+    if with_reads.len() <= 2 {
+        return 1.0;
+    }
+
+    let differences = Vec::from_iter(with_reads.windows(2).map(|pair| pair[0].measure_difference(*pair[1])));
+    lower_median(differences).map_or(1.0, |median| (median / MEDIAN_BY_CHANCE).max(1.0))
 }
 
 fn compare(earlier: Counts, steps: &[Counts], start: usize, recent: Counts) -> Option<Comparison> {

@@ -97,7 +97,8 @@ impl Series {
 
         self.end_step(now);
         if let Some((decrease, loss)) = self.decrease.as_mut().zip(self.evictions.recent()) {
-            (decrease.lost_keys, decrease.cause) = (Some(loss.share), loss.cause);
+            decrease.lost_keys = Some(loss.share);
+            decrease.cause = loss.cause;
         }
         ended
     }
@@ -158,7 +159,9 @@ impl Series {
         self.steps.drain(..self.steps.iter().position(|step| found.is_low(*step)).unwrap_or(0));
         let seconds: f32 = self.steps.iter().map(|step| step.seconds).sum();
         // The first low step also has reads and evictions of the time before the decrease.
-        self.steps.drain(..usize::from(self.steps.len() > 1));
+        if self.steps.len() > 1 {
+            self.steps.remove(0);
+        }
 
         let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
         let since = now.minus(std::time::Duration::from_secs(seconds as u64));
@@ -169,7 +172,10 @@ impl Series {
 
     fn follow_decrease(&mut self, decrease: Decrease, now: MonotonicTime) {
         let recent = self.sum_recent();
-        let hit_rate = recent.hit_rate().filter(|_| recent.covers(MIN_SECONDS)).unwrap_or(decrease.hit_rate);
+        let hit_rate = match recent.hit_rate() {
+            Some(rate) if recent.covers(MIN_SECONDS) => rate,
+            _ => decrease.hit_rate,
+        };
         let is_back = self.is_enough(recent) && decrease.usual - hit_rate < MAX_REMAINING_DECREASE;
         if is_back || now.seconds_since(decrease.since) > MAX_DECREASE_SECONDS {
             // The low steps would otherwise be found again, or hide the next decrease.

@@ -82,7 +82,8 @@ impl Reshard {
     /// Returns `from a:1 to b:1: 477 slots moved in 9 s`.
     #[doc(hidden)]
     pub fn describe(&self) -> String {
-        let [sources, targets] = [&self.sources, &self.targets].map(|nodes| join_first(nodes, 3));
+        let sources = join_first(&self.sources, 3);
+        let targets = join_first(&self.targets, 3);
         let duration = format_seconds(self.progressed_at.seconds_since(self.started_at));
         format!("from {sources} to {targets}: {} moved in {duration}", format_count(self.moved_slots, "slot"))
     }
