@@ -142,7 +142,8 @@ pub fn parse_replies_with_cause(
     if let Some(ClassifiedError { error, cause }) =
         find_query_error(replies, error_cause, &snapshot, previous)
     {
-        (snapshot.query_result, snapshot.error_cause) = (Err(error), Some(cause));
+        snapshot.query_result = Err(error);
+        snapshot.error_cause = Some(cause);
     }
     snapshot
 }
@@ -253,7 +254,7 @@ fn reuse<T: Clone>(result: &mut CommandResult<T>, previous: &CommandResult<T>) -
 
 fn reuse_table(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) -> bool {
     let is_reused = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
-    snapshot.shared_pongs = previous.shared_pongs.clone().filter(|_| is_reused);
+    snapshot.shared_pongs = if is_reused { previous.shared_pongs.clone() } else { None };
     is_reused
 }
 

@@ -139,8 +139,10 @@ impl AddressTranslator {
     /// Returns where to connect to a node that announces this address. The result is also the text of its `redis_node`
     /// label.
     pub fn translate(&self, announced: &Address, hostname: Option<&str>) -> Target {
-        let by_name =
-            hostname.filter(|_| self.prefer_hostnames).map(|name| Address::new(name, announced.port));
+        let by_name = match hostname {
+            Some(name) if self.prefer_hostnames => Some(Address::new(name, announced.port)),
+            _ => None,
+        };
         let mapped = by_name.as_ref().and_then(|by_name| self.address_map.get(by_name));
         match mapped.or_else(|| self.address_map.get(announced)) {
             Some(target) => target.clone(),

@@ -80,7 +80,8 @@ fn is_in_full_sync(replica: &Member) -> bool {
 /// Redis sends slots from an RDB child that reports no progress. Valkey has a field for that child. A migration waits for a save
 /// that began before it.
 fn is_sending_slots(view: &ClusterView, node: Node<'_>, open: &OpenMigration) -> bool {
-    let takes_part = node.member.cluster_info().is_some_and(|info| info.active_migrations > Some(0));
+    let active_migrations = node.member.cluster_info().and_then(|info| info.active_migrations);
+    let takes_part = active_migrations.is_some_and(|count| count > 0);
     let is_source = match open.source {
         Some(source) => source == node.member.id,
         None => takes_part && open.target != Some(node.member.id),

@@ -279,7 +279,8 @@ impl Finding {
     ) {
         let group = Arc::new(group);
         for (position, finding) in findings.into_iter().enumerate() {
-            (finding.group, finding.carries_group) = (Some(Arc::clone(&group)), position == 0);
+            finding.group = Some(Arc::clone(&group));
+            finding.carries_group = position == 0;
             if finding.carries_group {
                 let own = std::mem::take(&mut finding.summary);
                 *finding = std::mem::take(finding).with_headline(headline).with_details(details);

@@ -56,7 +56,7 @@ impl<'a> Hosts<'a> {
         for (name, nodes) in group_by(view.replying_nodes(), |node| host_name(&view.facts, node.member)) {
             let is_machine =
                 is_loopback(name) || nodes.iter().any(|node| node.setting("cluster-announce-ip") == Some(""));
-            let memory = is_machine.then(|| hosts.memory_of_machine(&nodes)).flatten();
+            let memory = if is_machine { hosts.memory_of_machine(&nodes) } else { None };
             let maxmemory =
                 nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(node.maxmemory()?)));
             hosts.all.push(Host { name, nodes, is_machine, memory, maxmemory });
@@ -84,7 +84,7 @@ impl<'a> Hosts<'a> {
     /// memory of the machine, too.
     pub fn memory_size(&self, nodes: &[Node<'_>]) -> Option<u64> {
         let known = self.configured_memory.or_else(|| fold_field(nodes, "total_system_memory", u64::max));
-        if known > Some(0) {
+        if known.is_some_and(|bytes| bytes > 0) {
             return known;
         }
         let maxmemory = fold_field(nodes, "maxmemory", u64::saturating_add)?;
@@ -120,5 +120,8 @@ impl<'a> Hosts<'a> {
 
 /// The address of the host of a member, also if it does not reply; `None` where addresses are not those of hosts.
 pub fn find_host<'a>(view: &ClusterView, member: &'a Member) -> Option<&'a str> {
-    member.announced_address.as_ref().filter(|_| view.facts.addresses_are_hosts).map(|address| &*address.host)
+    if !view.facts.addresses_are_hosts {
+        return None;
+    }
+    Some(&member.announced_address.as_ref()?.host)
 }

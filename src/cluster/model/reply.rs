@@ -50,7 +50,9 @@ impl Reply {
             }
             Self::Array(items) => {
                 line('*', &items.len());
-                items.iter().for_each(|item| item.write_resp(out));
+                for item in items {
+                    item.write_resp(out);
+                }
             }
             Self::Nil => line('$', &-1),
         }
@@ -159,7 +161,9 @@ mod tests {
             reply.write_resp(&mut bytes);
             let place = place.index(bytes.len());
             // Lines that are not UTF-8 differ on purpose: the decoder replaces such bytes, and the crate refuses them.
-            bytes.iter_mut().filter(|byte| !byte.is_ascii()).for_each(|byte| *byte = b'x');
+            for byte in bytes.iter_mut().filter(|byte| !byte.is_ascii()) {
+                *byte = b'x';
+            }
             bytes[place] = byte;
             if let Some(decoded) = Reply::from_resp(&bytes) {
                 prop_assert_eq!(Some(decoded), redis::parse_redis_value(&bytes).ok().map(from_value));

@@ -84,7 +84,9 @@ impl SlotSet {
     /// The slots that are in at least one of these sets.
     pub fn union_of(sets: impl IntoIterator<Item: Borrow<Self>>) -> Self {
         let mut all = Self::new();
-        sets.into_iter().for_each(|set| all.insert_all(set.borrow()));
+        for set in sets {
+            all.insert_all(set.borrow());
+        }
         all
     }
 
@@ -171,8 +173,9 @@ impl SlotSet {
             self.clone_from(other);
         } else if !other.is_subset(self) {
             let bits = Arc::make_mut(&mut self.0);
-            list_bits(other.0.used)
-                .for_each(|index| bits.set_word(index, bits.words[index] | other.0.words[index]));
+            for index in list_bits(other.0.used) {
+                bits.set_word(index, bits.words[index] | other.0.words[index]);
+            }
         }
     }
 
@@ -193,8 +196,9 @@ impl SlotSet {
         }
 
         let mut bits = Bits::NONE;
-        self.list_common_words(other)
-            .for_each(|index| bits.set_word(index, self.0.words[index] & other.0.words[index]));
+        for index in self.list_common_words(other) {
+            bits.set_word(index, self.0.words[index] & other.0.words[index]);
+        }
         Self(Arc::new(bits))
     }
 
@@ -208,8 +212,9 @@ impl SlotSet {
         let mut rest = self.clone();
         if !self.is_disjoint(other) {
             let bits = Arc::make_mut(&mut rest.0);
-            self.list_common_words(other)
-                .for_each(|index| bits.set_word(index, bits.words[index] & !other.0.words[index]));
+            for index in self.list_common_words(other) {
+                bits.set_word(index, bits.words[index] & !other.0.words[index]);
+            }
         }
         rest
     }

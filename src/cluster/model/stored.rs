@@ -57,8 +57,16 @@ pub fn shift_times(value: &mut Json, micros: i64) {
         return;
     }
     match value {
-        Json::Array(items) => items.iter_mut().for_each(|item| shift_times(item, micros)),
-        Json::Object(fields) => fields.values_mut().for_each(|field| shift_times(field, micros)),
+        Json::Array(items) => {
+            for item in items {
+                shift_times(item, micros);
+            }
+        }
+        Json::Object(fields) => {
+            for field in fields.values_mut() {
+                shift_times(field, micros);
+            }
+        }
         _ => {}
     }
 }

@@ -22,9 +22,10 @@ pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
 
         let command = field("cmd=").split('|').next();
         // No command blocks inside MULTI.
-        match flags.contains('x') || NEVER_BLOCKING.split(' ').any(|name| Some(name) == command) {
-            true => clients.paused += 1,
-            false => clients.waiting += 1,
+        if flags.contains('x') || NEVER_BLOCKING.split(' ').any(|name| Some(name) == command) {
+            clients.paused += 1;
+        } else {
+            clients.waiting += 1;
         }
     }
     clients

@@ -25,7 +25,8 @@ pub(super) fn parse_bus_links(reply: &Reply) -> Result<BusLinks, ParseError> {
                     let used = value.unsigned().unwrap_or(0);
                     sums.buffer_used = sums.buffer_used.saturating_add(used);
                     if used > sums.buffer_used_max {
-                        (sums.buffer_used_max, sums.slowest_peer) = (used, peer.and_then(NodeId::parse));
+                        sums.buffer_used_max = used;
+                        sums.slowest_peer = peer.and_then(NodeId::parse);
                     }
                 }
                 _ => {}

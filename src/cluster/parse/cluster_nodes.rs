@@ -134,7 +134,9 @@ fn find_spaces(line: &[u8]) -> [usize; 8] {
     }
 
     let rest = rest.iter().enumerate().filter(|(_, byte)| **byte == b' ');
-    next_end.zip(rest).for_each(|(position, (index, _))| *position = words.len() * WORD + index);
+    for (position, (index, _)) in next_end.zip(rest) {
+        *position = words.len() * WORD + index;
+    }
     ends
 }
 
@@ -267,7 +269,7 @@ fn parse_row(number: usize, line: &NodeLine<'_>) -> Result<NodeRow, ParseError> 
         .ok_or_else(|| error_in_line("an address host:port@busport[,hostname]", number, line.address))?;
     Ok(NodeRow {
         id: parse_id(number, line.id)?,
-        address: address.filter(|_| !line.has_flag(b"noaddr")),
+        address: if line.has_flag(b"noaddr") { None } else { address },
         bus_port,
         hostname,
         role: match (line.has_flag(b"master"), line.has_flag(b"slave") || line.has_flag(b"replica")) {

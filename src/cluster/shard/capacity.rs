@@ -74,9 +74,11 @@ impl MemoryUse {
 
     /// What a primary with this memory and so many keys does at its limit, as the words after "would".
     pub fn describe_effect(self, info: &Info, keys: u64) -> String {
-        let Some(limit) = self.limit.filter(|_| !self.refuses_when_full()) else {
-            return "refuse writes".to_owned();
+        let limit = match self.limit {
+            Some(limit) if !self.refuses_when_full() => limit,
+            _ => return "refuse writes".to_owned(),
         };
+
         let without_keys = info.unsigned("used_memory_startup").unwrap_or(0).min(self.used);
         let share = self.used.saturating_sub(limit) as f64 / (self.used - without_keys).max(1) as f64;
         match (share * keys as f64).ceil() as u64 {

@@ -124,6 +124,8 @@ pub fn find_key_shortage(primary: &Member, replica: &Member) -> Option<KeyShorta
 /// How many more keys a replica has than the primary that it follows. Before Redis 7.2, a replica keeps the keys of slots that its primary
 /// has lost.
 pub fn count_extra_keys(primary: &Member, replica: &Member) -> u64 {
-    let keys = replica.keys().zip(primary.keys()).filter(|_| primary.is_followed_by(replica));
-    keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
+    match (replica.keys(), primary.keys()) {
+        (Some(copied), Some(own)) if primary.is_followed_by(replica) => copied.saturating_sub(own),
+        _ => 0,
+    }
 }

@@ -51,10 +51,11 @@ pub fn replicas_in_sync<'a>(view: &'a ClusterView, primary: &Member) -> impl Ite
 /// Whether a replica does not report its link, and its primary reports too few replicas online for it to be one of them. The numbers
 /// decide, because a primary can know a replica by another address.
 pub fn is_missed_by_primary(view: &ClusterView, replica: &Member) -> bool {
-    let primary = view.primary_of(replica).filter(|_| replica.link().is_none() && !replica.is_up());
-    let Some((primary, replication)) = primary.zip(primary.and_then(Member::replication)) else {
+    if replica.link().is_some() || replica.is_up() {
         return false;
-    };
+    }
+    let Some(primary) = view.primary_of(replica) else { return false };
+    let Some(replication) = primary.replication() else { return false };
 
     // Some services hide the lines of the replicas.
     let connected = primary.info().and_then(|info| info.unsigned("connected_slaves"));
@@ -93,10 +94,7 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
     }
 
     if replica.is_failed {
-        let why = match replica.is_up() {
-            true => "its peers cannot reach it",
-            false => "it is failed by quorum itself",
-        };
+        let why = if replica.is_up() { "its peers cannot reach it" } else { "it is failed by quorum itself" };
         return Some(PromotionBlocker::new("replica_gets_no_votes", why));
     }
     if replica.is_loading() {
@@ -110,7 +108,7 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
     }
 
     let has_failed = view.primary_of(replica).is_some_and(|primary| primary.is_failed);
-    let outdated_epoch = has_failed.then(|| describe_outdated_epoch(view, replica)).flatten();
+    let outdated_epoch = if has_failed { describe_outdated_epoch(view, replica) } else { None };
     if let Some(why) = describe_missing_votes(view, replica).or(outdated_epoch) {
         return Some(PromotionBlocker::new("replica_gets_no_votes", why));
     }
@@ -184,8 +182,9 @@ pub fn describe_outdated_epoch(view: &ClusterView, replica: &Member) -> Option<S
     let read_epoch = |voter: &Member| Some(voter.row_of(primary.id)?.config_epoch);
     let newest = view.voting_members().filter_map(read_epoch).max().filter(|newest| *newest > own)?;
 
-    let willing =
-        view.voting_members().filter(|voter| voter.id != primary.id && read_epoch(voter) <= Some(own));
+    let willing = view
+        .voting_members()
+        .filter(|voter| voter.id != primary.id && read_epoch(voter).is_none_or(|epoch| epoch <= own));
     (!Votes::from_nodes(view, willing).has_quorum()).then(|| {
         format!(
             "it has the outdated epoch {own} for its primary, and the voting primaries have {newest}, so they deny their votes"

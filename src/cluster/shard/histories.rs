@@ -19,7 +19,8 @@ impl<'a> Histories<'a> {
     }
 
     pub fn from_info(info: &'a Info) -> Self {
-        let [id, former_id] = ["master_replid", "master_replid2"].map(|it| info.text(it).unwrap_or_default());
+        let id = info.text("master_replid").unwrap_or_default();
+        let former_id = info.text("master_replid2").unwrap_or_default();
         Self::new((id, info.unsigned("master_repl_offset")), former_id, info.unsigned("second_repl_offset"))
     }
 

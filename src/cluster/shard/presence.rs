@@ -52,8 +52,10 @@ impl ClusterView {
     #[doc(hidden)]
     pub fn find_main_group(&self) -> Option<&[usize]> {
         let index = self.cache.main_group.get_or_init(|| {
-            let groups = self.partitions.iter().filter(|_| self.partitions.len() > 1);
-            groups.position_max_by_key(|group| (self.count_votes(group), group.len()))
+            if self.partitions.len() < 2 {
+                return None;
+            }
+            self.partitions.iter().position_max_by_key(|group| (self.count_votes(group), group.len()))
         });
         Some(&self.partitions[(*index)?])
     }

@@ -8,7 +8,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 
 /// Whether `other` has provably later writes than `node`, and would keep them as a primary. A copy without keys is never better.
 pub fn is_better_copy(view: &ClusterView, other: &Member, node: &Member) -> bool {
-    other.count_shard_keys() > Some(0)
+    other.count_shard_keys().is_some_and(|keys| keys > 0)
         && compare_copies(other, node) == Some(Ordering::Greater)
         && (!would_evict(view, other) || would_evict(view, node))
 }

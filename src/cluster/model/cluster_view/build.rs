@@ -63,7 +63,7 @@ fn fill_view(
     previous: Option<&ClusterView>,
 ) -> ClusterView {
     let membership = decide_membership(&snapshots, seeds, previous);
-    let previous = previous.filter(|_| !membership.is_other_cluster && !membership.is_dissolved);
+    let previous = if membership.is_other_cluster || membership.is_dissolved { None } else { previous };
     let all_snapshots = snapshots.clone();
     let mut snapshots = snapshots;
     snapshots.retain(|snapshot| snapshot.id().is_none_or(|id| membership.ids.contains(&id)));
@@ -86,7 +86,9 @@ fn fill_view(
 
     assign_snapshots(&mut view.members, &snapshots);
     if view.facts.has_gossip {
-        view.members.iter_mut().for_each(|member| member.duplicate = duplicates.get(&member.id).cloned());
+        for member in &mut view.members {
+            member.duplicate = duplicates.get(&member.id).cloned();
+        }
     }
     if let Some(previous) = previous {
         keep_former_addresses(&mut view, previous, &all_snapshots);
@@ -197,10 +199,10 @@ fn list_members(
     });
 
     for row in first.chain(others.map(|(row, _)| row)).filter(|row| !row.handshake) {
-        let known = rows.entry(row.id).or_insert((row, None));
+        let (known_row, replied_at) = rows.entry(row.id).or_insert((row, None));
         // One table may have lost an address that others still have: without it the node would never be queried again.
-        if known.0.address.is_none() && known.1.is_none() {
-            known.0 = row;
+        if known_row.address.is_none() && replied_at.is_none() {
+            *known_row = row;
         }
     }
 
@@ -226,7 +228,8 @@ fn new_member(
         for known in tables.iter().filter_map(|table| table.row(row.id)) {
             let Some(address) = &known.address else { continue };
             if Some(&translator.translate(address, known.hostname.as_deref())) == target {
-                (announced_address, translated) = (Some(address.clone()), target.cloned());
+                announced_address = Some(address.clone());
+                translated = target.cloned();
                 break;
             }
         }
@@ -373,7 +376,9 @@ fn assign_labels(members: &mut [Member]) {
         let ranks =
             sharing.iter().map(|m| (m.is_up(), m.snapshot.is_some(), m.role.is_some(), m.config_epoch, m.id));
         let Some((.., owner)) = ranks.max() else { continue };
-        sharing.iter_mut().for_each(|member| member.owns_label = member.id == owner);
+        for member in sharing {
+            member.owns_label = member.id == owner;
+        }
     }
 }
 

@@ -89,7 +89,11 @@ pub fn find_port_zero<'a>(view: &'a ClusterView, owner: &Member) -> Vec<(&'a Mem
 /// Where replicas are connected to an owner that the exporter cannot connect to, if that is not the address for clients. Only
 /// Valkey announces two addresses.
 pub fn find_replication_address(view: &ClusterView, owner: &Member) -> Option<Address> {
-    let announced = owner.announced_address.as_ref().filter(|_| owner.has_connect_failure())?;
+    if !owner.has_connect_failure() {
+        return None;
+    }
+
+    let announced = owner.announced_address.as_ref()?;
     let info = view.followers(owner.id).find(|replica| replica.is_link_up())?.info()?;
     let address = Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?);
     (info.text("valkey_version").is_some() && address != *announced).then_some(address)

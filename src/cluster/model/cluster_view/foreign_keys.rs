@@ -59,7 +59,10 @@ fn find_foreign_keys(
         }
     };
 
-    let count = known.filter(|_| member.is_primary()).map_or(keys, |known| known.count.min(keys));
+    let count = match known {
+        Some(known) if member.is_primary() => known.count.min(keys),
+        _ => keys,
+    };
     // Around an election, the node that it follows can be without slots for a moment.
     let is_foreign = (owner.owns_slots() || known.is_some()) && owner.slots.is_disjoint(slots);
     is_foreign.then(|| Box::new(ForeignKeys { replid: replid.clone(), slots: slots.clone(), count }))
@@ -67,6 +70,10 @@ fn find_foreign_keys(
 
 /// The one owner of slots that writes a replication history. An id that several owners report proves nothing.
 fn find_writer<'a>(view: &'a ClusterView, replid: &str) -> Option<&'a Member> {
+    if replid.is_empty() {
+        return None;
+    }
+
     let writers = view.owners().filter(|owner| owner.replication().is_some_and(|own| own.replid == replid));
-    writers.exactly_one().ok().filter(|_| !replid.is_empty())
+    writers.exactly_one().ok()
 }

@@ -53,8 +53,14 @@ impl ClusterView {
         for member in &self.members {
             targets.extend(member.last_target());
             // It may have replied elsewhere: at a seed, or where it did before it began to announce a wrong address.
-            let replied = member.snapshot.iter().filter(|_| member.is_up());
-            targets.extend(replied.chain(&member.duplicate).map(|snapshot| &snapshot.target));
+            if member.is_up()
+                && let Some(snapshot) = &member.snapshot
+            {
+                targets.push(&snapshot.target);
+            }
+            if let Some(duplicate) = &member.duplicate {
+                targets.push(&duplicate.target);
+            }
         }
 
         // A member that was reset, or lost its files, still runs there with another id. A seed may lead to another cluster.

@@ -108,10 +108,10 @@ impl ClusterView {
     #[doc(hidden)]
     pub fn add_known_names(&mut self, names: &BTreeMap<NodeId, HostName>) {
         for member in &self.members {
-            let Some(name) = names.get(&member.id).filter(|_| !self.host_names.contains_key(&member.id))
-            else {
+            let Some(name) = names.get(&member.id) else { continue };
+            if self.host_names.contains_key(&member.id) {
                 continue;
-            };
+            }
 
             let full = self.complete_pod_name(&name.full).map_or_else(|| Arc::clone(&name.full), Arc::from);
             self.host_names.insert(member.id, HostName { full, shown: name.shown.clone() });
@@ -148,7 +148,10 @@ impl ClusterView {
             done.push(member.id);
             rest = rest.strip_prefix(start).unwrap_or_default();
             match rest.strip_prefix(" (") {
-                Some(remark) => (named, rest) = (format!("{named}{start} ({name}, "), remark),
+                Some(remark) => {
+                    named += &format!("{start} ({name}, ");
+                    rest = remark;
+                }
                 None => named += &format!("{start} ({name})"),
             }
         }
@@ -176,7 +179,11 @@ pub fn can_have_name(view: &ClusterView, id: NodeId) -> bool {
 /// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return without a repair. A
 /// pod in which several servers run proves nothing, so the port must be the same.
 pub fn find_successor_in_pod(view: &ClusterView, member: &Member) -> Option<NodeId> {
-    let pod = view.pod_of(member).filter(|_| !view.is_running(member))?;
+    let pod = view.pod_of(member)?;
+    if view.is_running(member) {
+        return None;
+    }
+
     let port = |target: &Target| match target {
         Target::Tcp(address) => Some(address.port),
         Target::Unix(_) => None,

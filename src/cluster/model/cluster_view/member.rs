@@ -115,8 +115,10 @@ impl Member {
 
     /// Where it replied, else where the exporter connects. Some nodes do not reply at the address that they announce.
     pub fn replies_at(&self) -> Option<&Target> {
-        let snapshot = self.snapshot.as_ref().filter(|_| self.is_up());
-        snapshot.map(|snapshot| &snapshot.target).or(self.target.as_ref())
+        match &self.snapshot {
+            Some(snapshot) if self.is_up() => Some(&snapshot.target),
+            _ => self.target.as_ref(),
+        }
     }
 
     /// Where its peers can reach it: the announced address, or if it does not reply there, the one where it does.
@@ -336,7 +338,10 @@ impl Member {
     #[doc(hidden)]
     pub fn count_function_libraries(&self) -> Option<u64> {
         let has_dataset = !self.is_loading() && (self.is_primary() || self.is_link_up());
-        self.info().filter(|_| has_dataset)?.unsigned("number_of_libraries")
+        if !has_dataset {
+            return None;
+        }
+        self.info()?.unsigned("number_of_libraries")
     }
 }
 

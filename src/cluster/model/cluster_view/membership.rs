@@ -260,9 +260,12 @@ fn collect_member_ids(start: &[ReplyingNode<'_>], sources: &[ReplyingNode<'_>]) 
     let mut seen_tables = BTreeSet::new();
 
     while let Some(id) = next.pop() {
-        let Some(table) = tables.get(&id).filter(|table| seen_tables.insert(table.fingerprint)) else {
+        let Some(table) = tables.get(&id) else { continue };
+        let is_new_table = seen_tables.insert(table.fingerprint);
+        if !is_new_table {
             continue;
-        };
+        }
+
         let new = difference(ids_in_table(table), reached.iter().copied());
         reached.extend(&new);
         next.extend(new);

@@ -77,8 +77,10 @@ impl ClusterView {
     }
 
     fn received_bytes(&self, migration: &OpenMigration) -> Option<u64> {
-        let target = migration.target.filter(|_| migration.mechanism == MigrationMechanism::Atomic)?;
-        self.migration_bytes_received(target)
+        if migration.mechanism != MigrationMechanism::Atomic {
+            return None;
+        }
+        self.migration_bytes_received(migration.target?)
     }
 
     /// Bytes that a primary has received by atomic migrations since it was started. Redis counts them as replication, of
@@ -91,7 +93,10 @@ impl ClusterView {
     /// that seem empty may be closed, which deletes what they hold.
     pub fn count_keys_at(&self, id: NodeId, slots: &SlotSet) -> Option<u64> {
         let snapshot = self.member(id)?.snapshot.as_ref()?;
-        snapshot.count_keys_in(slots).filter(|_| !snapshot.has_keys_in_other_databases())
+        if snapshot.has_keys_in_other_databases() {
+            return None;
+        }
+        snapshot.count_keys_in(slots)
     }
 
     /// Slots whose keys should be counted on a node in the next poll, at most `limit`: those that it is giving away,

@@ -48,7 +48,9 @@ impl DisjointSets {
         let Some(first) = others.clone().next() else { return };
         let mut ones = ones.peekable();
         if ones.peek().is_some() {
-            ones.chain(others).for_each(|index| self.join(*first, *index));
+            for index in ones.chain(others) {
+                self.join(*first, *index);
+            }
         }
     }
 

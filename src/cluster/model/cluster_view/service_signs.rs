@@ -182,7 +182,8 @@ fn has_no_reply(member: &Member) -> bool {
 }
 
 fn feeds_replica(view: &ClusterView, previous: &ClusterView, primary: &Member) -> bool {
-    view.followers(primary.id).any(|replica| received_bytes(previous, replica) > Some(MAX_IDLE_STREAM))
+    let mut received = view.followers(primary.id).filter_map(|replica| received_bytes(previous, replica));
+    received.any(|bytes| bytes > MAX_IDLE_STREAM)
 }
 
 /// Bytes that a replica has received since the previous poll, if its link was up in both.

@@ -15,7 +15,9 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
         // The shard id is queried rarely, and a replica had another one before it joined.
         indices.sort_by_key(|index| view.members[*index].id != primary);
         let name = find_name(view, &view.members_at(&indices), previous);
-        indices.into_iter().for_each(|index| view.members[index].shard = name.clone());
+        for index in indices {
+            view.members[index].shard = name.clone();
+        }
     }
 }
 
@@ -73,5 +75,8 @@ fn find_smallest_id(nodes: &[&Member]) -> NodeId {
 }
 
 fn primary_of_shard(member: &Member) -> NodeId {
-    member.primary.filter(|_| member.role == Some(Role::Replica)).unwrap_or(member.id)
+    match member.primary {
+        Some(primary) if member.role == Some(Role::Replica) => primary,
+        _ => member.id,
+    }
 }

@@ -147,12 +147,14 @@ pub fn find_owner_that_lacks<'a>(view: &'a ClusterView, slots: &SlotSet) -> Opti
     let mut found = Vec::new();
     for owner in view.owners() {
         let is_next_to = |(first, last): &(u16, u16)| {
-            [first.saturating_sub(1), last + 1].into_iter().any(|slot| owner.slots.contains(slot))
+            owner.slots.contains(first.saturating_sub(1)) || owner.slots.contains(last + 1)
         };
         let largest = view.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
         // Equal shares differ by one slot.
         let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
-        found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
+        if fits && slots.ranges().iter().all(is_next_to) {
+            found.push(owner);
+        }
     }
 
     // A single slot between two owners fits both.

@@ -14,19 +14,24 @@ impl ClusterView {
     /// Whether the link of a replica has been up for some seconds without any acknowledgement.
     #[doc(hidden)]
     pub fn has_never_acknowledged(&self, replica: &Member) -> bool {
-        self.measure_unacknowledged_seconds(replica) >= Some(MIN_UNACKNOWLEDGED_SECONDS)
+        self.measure_unacknowledged_seconds(replica)
+            .is_some_and(|seconds| seconds >= MIN_UNACKNOWLEDGED_SECONDS)
     }
 
     /// The time since the sync of a replica whose link is up; 0 once it has acknowledged some data.
     fn measure_unacknowledged_seconds(&self, replica: &Member) -> Option<u64> {
-        let address = replica.announced_address.as_ref().filter(|_| replica.is_link_up())?;
+        if !replica.is_link_up() {
+            return None;
+        }
+
+        let address = replica.announced_address.as_ref()?;
         let lines = &self.primary_of(replica)?.replication()?.replicas;
         // Behind a NAT, any line can be that of the replica. After a reconnect, it can have two lines.
         let is_listed = lines.iter().any(|line| line.has_address(address));
         let own_lines = lines.iter().filter(|line| !is_listed || line.has_address(address));
-        let seconds = own_lines.map(|line| match line.acked_offset == 0 && line.state == "online" {
-            true => line.ack_age_seconds,
-            false => 0,
+        let seconds = own_lines.map(|line| {
+            let is_unacknowledged = line.acked_offset == 0 && line.state == "online";
+            if is_unacknowledged { line.ack_age_seconds } else { 0 }
         });
         seconds.min()
     }

@@ -55,7 +55,9 @@ fn find_side(snapshot: &NodeSnapshot) -> Option<MigrationSide> {
         Some(_) if sends_to_more_than_replicas(snapshot) => Some(MigrationSide::Source),
         Some(_) => Some(MigrationSide::Target),
         // Valkey has no number of tasks, but counts the memory of their connections.
-        None if info.unsigned("mem_cluster_slot_export") > Some(0) => Some(MigrationSide::Source),
+        None if info.unsigned("mem_cluster_slot_export").is_some_and(|bytes| bytes > 0) => {
+            Some(MigrationSide::Source)
+        }
         None => (info.unsigned("mem_cluster_slot_import")? > 0).then_some(MigrationSide::Target),
     }
 }

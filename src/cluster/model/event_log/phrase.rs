@@ -77,8 +77,9 @@ impl Event {
 }
 
 fn describe_setting_change(change: &SettingEvent) -> Vec<Part> {
-    let [before, now] =
-        [&change.before, &change.now].map(|value| name(if value.is_empty() { "\"\"" } else { value }));
+    let show = |value: &str| name(if value.is_empty() { "\"\"" } else { value });
+    let before = show(&change.before);
+    let now = show(&change.now);
     let nodes = Part::Quoted(join_first(&change.nodes, MAX_NAMED));
     vec![keyword(&change.setting), words(" changed from "), before, words(" to "), now, words(" on "), nodes]
 }

@@ -45,14 +45,17 @@ impl Change {
 
     /// The same as the end of a sentence.
     pub fn describe_as_clause(&self) -> String {
-        let [before, now] = [self.before, self.now].map(|value| match self.unit {
+        let format_value = |value: f64| match self.unit {
             ChangeUnit::PerSecond if value > 0.0 && value < 0.1 => format!("{value:.2}"),
             ChangeUnit::PerSecond if value > 0.0 && value < 10.0 => format_number(value),
             ChangeUnit::PerSecond | ChangeUnit::Count => format_rounded_count(value),
             ChangeUnit::BytesPerSecond => format_byte_rate(value),
             ChangeUnit::TimeRatio => format_busy(value.min(1.0)),
             ChangeUnit::Bytes => format_bytes(value as u64),
-        });
+        };
+
+        let before = format_value(self.before);
+        let now = format_value(self.now);
         let unit = if self.unit == ChangeUnit::PerSecond { " a second" } else { "" };
         format!("{} rose from {before} to {now}{unit} on {}.", self.words, self.node)
     }

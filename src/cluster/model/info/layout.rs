@@ -24,7 +24,11 @@ fn split_lines(text: &str) -> impl Iterator<Item = InfoLine> {
         let start = std::mem::replace(&mut next, end + 1);
         let line = bytes.get(start..end).unwrap_or_default();
         let line = line.strip_suffix(b"\r").unwrap_or(line);
-        let colon = memchr::memchr(b':', line).filter(|_| !line.starts_with(b"#"))?;
+        if line.starts_with(b"#") {
+            return None;
+        }
+
+        let colon = memchr::memchr(b':', line)?;
         Some(InfoLine { key: start..start + colon, value: start + colon + 1..start + line.len() })
     })
 }

@@ -64,7 +64,8 @@ impl NodeSnapshot {
     #[doc(hidden)]
     pub fn has_saved_since_start(&self, exporter_clock: WallClock) -> bool {
         let times = self.seconds_since_save(exporter_clock).zip(self.uptime_seconds());
-        self.unsigned("rdb_saves") > Some(0) || times.is_some_and(|(age, uptime)| age + 2.0 < uptime as f64)
+        self.unsigned("rdb_saves").is_some_and(|saves| saves > 0)
+            || times.is_some_and(|(age, uptime)| age + 2.0 < uptime as f64)
     }
 
     /// The keys that the server got when it last loaded an RDB file, at its start or in a full sync; Redis 7.0 and later.

@@ -28,6 +28,6 @@ impl SettingIndex {
 
     /// Returns the copy of these settings; `None` if this is the index of others.
     pub(super) fn lines_of(&self, settings: &Arc<Settings>) -> Option<&Info> {
-        self.lines.as_ref().filter(|_| Arc::ptr_eq(&self.settings, settings))
+        if Arc::ptr_eq(&self.settings, settings) { self.lines.as_ref() } else { None }
     }
 }

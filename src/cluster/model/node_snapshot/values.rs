@@ -83,7 +83,7 @@ impl NodeSnapshot {
     pub fn drop_command_texts(&mut self) {
         let is_new = self.command_stats_at == Some(self.queried_at);
         // They are shared if the reply to INFO has that section.
-        if let Some(stats) = self.command_stats.as_mut().ok().and_then(Arc::get_mut).filter(|_| is_new) {
+        if is_new && let Some(stats) = self.command_stats.as_mut().ok().and_then(Arc::get_mut) {
             *stats = stats.without_values();
         }
     }
@@ -103,7 +103,10 @@ impl NodeSnapshot {
 
     /// Number of keys in all databases, and how many of them have a TTL.
     pub fn count_keys(&self) -> Option<(u64, u64)> {
-        self.info.as_ref().ok().filter(|_| !self.is_excerpt || !self.databases.is_empty())?;
+        if self.info.is_err() || (self.is_excerpt && self.databases.is_empty()) {
+            return None;
+        }
+
         Some(self.databases.iter().fold((0u64, 0u64), |(keys, expiring), database| {
             (keys.saturating_add(database.keys), expiring.saturating_add(database.expiring_keys))
         }))

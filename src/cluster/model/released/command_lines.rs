@@ -34,11 +34,16 @@ impl ServiceFacts {
 
         let mut followable: Vec<String> = Vec::with_capacity(commands.len());
         for command in commands {
-            let line = match self.refuses_recommended(&command) {
-                false => Some(command),
-                true => self.replace(&command).map(|replacement| replacement.to_line()),
+            let line = if self.refuses_recommended(&command) {
+                self.replace(&command).map(|replacement| replacement.to_line())
+            } else {
+                Some(command)
             };
-            followable.extend(line.filter(|line| !followable.contains(line)));
+            if let Some(line) = line
+                && !followable.contains(&line)
+            {
+                followable.push(line);
+            }
         }
         followable
     }

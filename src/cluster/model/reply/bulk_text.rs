@@ -57,7 +57,8 @@ impl BulkText {
             let before = &part[..ERROR_LINE.find(part).unwrap_or(part.len())];
             let (lines, more) = part.split_at(memchr::memrchr(b'\n', before).map_or(0, |end| end + 1));
             self.text.extend_from_slice(lines);
-            (part, self.line_start) = (more, Some(self.text.len()));
+            self.line_start = Some(self.text.len());
+            part = more;
         }
 
         while let Some(start) = self.line_start

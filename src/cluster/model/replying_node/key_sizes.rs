@@ -47,7 +47,8 @@ impl<'a> Node<'a> {
     /// Finds big keys that are a large part of the data. `None` does not rule them out: without INFO keysizes, many small keys
     /// hide a few big ones.
     pub fn find_big_keys(&self) -> Option<BigKeys> {
-        let (data, (keys, _)) = (self.snapshot.dataset_memory()?, self.snapshot.count_keys()?);
+        let data = self.snapshot.dataset_memory()?;
+        let (keys, _) = self.snapshot.count_keys()?;
 
         let ranges = self.size_ranges();
         let mut in_big_ranges = BigKeys { keys: 0, bytes: 0, are_all: false };
@@ -70,8 +71,13 @@ impl<'a> Node<'a> {
         // The sizes of a range are up to twice its lower end.
         let candidates =
             [(in_big_ranges, 4), (no_strings, 2), (BigKeys { keys, bytes: data, are_all: true }, 1)];
-        let mut large = candidates.into_iter().filter(|(big, divisor)| big.bytes >= data / divisor);
-        large.find(|(big, _)| big.bytes.checked_div(big.keys) >= Some(BIG_MEAN)).map(|(big, _)| big)
+        for (big, divisor) in candidates {
+            let is_large_part = big.bytes >= data / divisor;
+            if is_large_part && big.bytes.checked_div(big.keys).is_some_and(|mean| mean >= BIG_MEAN) {
+                return Some(big);
+            }
+        }
+        None
     }
 }
 
