@@ -9,7 +9,7 @@ use super::bus_counters::{BusCounts, BusRates};
 use super::counters::{Readings, Window};
 use super::{MIN_RATE_WINDOW, RATE_WINDOW};
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 
 /// The readings of a minute, five seconds apart.
@@ -60,29 +60,34 @@ impl CounterRateTracker {
         }
 
         let were_reset = std::mem::take(&mut self.reset_nodes);
-        let rates = view.members.iter().map(|member| {
-            let snapshot = member.snapshot_with_info()?;
-            let readings = self.counters.entry(member.id).or_default();
-            let counts = Counts::from_snapshot(snapshot);
-            let bus = BusCounts::from_snapshot(snapshot);
-            let step = readings.add(snapshot, snapshot.queried_at, (counts, bus), WINDOW);
+        let mut rates = Vec::with_capacity(view.members.len());
+        for member in &view.members {
+            rates.push(self.update_node(member, &were_reset).unwrap_or_default());
+        }
+        rates
+    }
 
-            let window = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW);
-            if window.is_none()
-                && step.is_some_and(|(span, _)| span.was_reset || were_reset.contains(&member.id))
-            {
-                self.reset_nodes.insert(member.id);
-            }
+    /// Adds the counters of one node, and returns their rates; `None` without a reply, or while the readings span too little time.
+    fn update_node(&mut self, member: &Member, were_reset: &BTreeSet<NodeId>) -> Option<CounterRates> {
+        let snapshot = member.snapshot_with_info()?;
+        let readings = self.counters.entry(member.id).or_default();
+        let counts = Counts::from_snapshot(snapshot);
+        let bus = BusCounts::from_snapshot(snapshot);
+        let step = readings.add(snapshot, snapshot.queried_at, (counts, bus), WINDOW);
 
-            let (span, (first, first_bus)) = window?;
-            let rates = CounterRates::from_fn(|counter| {
-                let (now, before) = counts.get(counter).zip(first.get(counter))?;
-                span.rate(now, before)
-            });
-            let bus = bus.zip(*first_bus).map(|(now, first)| now.measure_rates(&first, span));
-            Some(CounterRates { bus: bus.unwrap_or_default(), ..rates })
+        let window = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW);
+        if window.is_none() && step.is_some_and(|(span, _)| span.was_reset || were_reset.contains(&member.id))
+        {
+            self.reset_nodes.insert(member.id);
+        }
+
+        let (span, (first, first_bus)) = window?;
+        let rates = CounterRates::from_fn(|counter| {
+            let (now, before) = counts.get(counter).zip(first.get(counter))?;
+            span.rate(now, before)
         });
-        rates.map(Option::unwrap_or_default).collect()
+        let bus = bus.zip(*first_bus).map(|(now, first)| now.measure_rates(&first, span));
+        Some(CounterRates { bus: bus.unwrap_or_default(), ..rates })
     }
 }
 

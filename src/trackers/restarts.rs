@@ -63,10 +63,18 @@ impl RestartTracker {
 
     /// Detects that a member has returned without its `nodes.conf`: a server that is new or alone replies at its address.
     fn detect_new_id(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
-        let new_id = member.replaced_by.filter(|_| view.count_connected_peers(member.id) == 0)?;
+        let new_id = member.replaced_by?;
+        if view.count_connected_peers(member.id) > 0 {
+            return None;
+        }
+
         let is_alone = view.non_members.iter().any(|node| node.id == new_id && node.node_count == 1);
         let has_joined = view.member(new_id).is_some() && !self.processes.contains_key(&new_id);
-        self.processes.get_mut(&member.id).filter(|_| is_alone || has_joined)?.replace(view, member, new_id)
+        if !is_alone && !has_joined {
+            return None;
+        }
+
+        self.processes.get_mut(&member.id)?.replace(view, member, new_id)
     }
 
     fn follow_member(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {

@@ -118,7 +118,8 @@ impl AbsenceTracker {
 
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
-            if let Some(start) = node.follow_process(member, facts, view.polled_at)
+            let start = node.follow_process(member, facts, view.polled_at);
+            if let Some(start) = start
                 && !self.is_complete(member, &start)
             {
                 self.nodes.entry(member.id).or_default().since_applied.is_incomplete = true;
@@ -135,15 +136,26 @@ impl AbsenceTracker {
 
         // A replica is compared with the previous reply of its primary, so the owners come second.
         let (owners, others): (Vec<_>, Vec<_>) = view.members.iter().partition(|it| is_owner(view, it));
-        let away = Vec::from_iter(others.into_iter().filter(|member| !self.follow_replica(view, member)));
+        let mut away = Vec::new();
+        for member in others {
+            let is_linked = self.follow_replica(view, member);
+            if !is_linked {
+                away.push(member);
+            }
+        }
         for owner in owners {
             self.nodes.entry(owner.id).or_default().follow_owner(owner, view.polled_at);
         }
 
         self.add_losses(facts);
-        away.into_iter()
-            .filter_map(|member| Some((member.id, self.follow_absence(view, member, facts.writes)?)))
-            .collect()
+
+        let mut absences = BTreeMap::new();
+        for member in away {
+            if let Some(absence) = self.follow_absence(view, member, facts.writes) {
+                absences.insert(member.id, absence);
+            }
+        }
+        absences
     }
 
     /// Notes that the exporter was away for long, so that it may have missed a loss.

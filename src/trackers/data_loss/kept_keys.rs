@@ -143,7 +143,9 @@ impl Counted {
         }
 
         let is_due = |at| view.polled_at.seconds_since(at) >= RECOUNT_SECONDS;
-        to_count.extend(is_due(self.counted_at).then_some(member.id));
+        if is_due(self.counted_at) {
+            to_count.insert(member.id);
+        }
 
         let owners = Vec::from_iter(view.owners().filter(|owner| !owner.slots.is_disjoint(&self.slots)));
         self.at_owners.retain(|id, _| owners.iter().any(|owner| owner.id == *id));
@@ -152,15 +154,18 @@ impl Counted {
                 let keys = sum_keys(count, &self.slots.intersection(&owner.slots));
                 self.at_owners.insert(owner.id, (keys, view.polled_at));
             }
-            to_count
-                .extend(self.at_owners.get(&owner.id).is_none_or(|(_, at)| is_due(*at)).then_some(owner.id));
+            if self.at_owners.get(&owner.id).is_none_or(|(_, at)| is_due(*at)) {
+                to_count.insert(owner.id);
+            }
         }
 
         let restores =
             owners.iter().map(|owner| owner.count_calls(&["restore"])).fold(0, u64::saturating_add);
         let read_at = owners.iter().filter_map(|owner| owner.snapshot.as_ref()?.command_stats_at).min();
         let is_read = read_at.is_none_or(|at| at >= self.found_at);
-        self.earlier_restores = self.earlier_restores.or(is_read.then_some(restores));
+        if is_read && self.earlier_restores.is_none() {
+            self.earlier_restores = Some(restores);
+        }
 
         if self.at_owners.len() < owners.len() {
             return Some(KeptKeys::Uncounted);
@@ -171,15 +176,20 @@ impl Counted {
             // A restore leaves out the keys that clients have written again, so a later one need not have as many calls.
             self.is_served =
                 restores >= self.keys || self.earlier_restores.is_some_and(|calls| restores > calls);
-            if self.is_served || !is_read {
-                return (!self.is_served).then_some(KeptKeys::Uncounted);
+            if self.is_served {
+                return None;
+            }
+            if !is_read {
+                return Some(KeptKeys::Uncounted);
             }
         }
 
-        let keys = self.keys;
-        let slots = self.slots.clone();
-        let counted_at = self.counted_at;
-        Some(KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at })
+        Some(KeptKeys::Unserved {
+            keys: self.keys,
+            slots: self.slots.clone(),
+            keys_at_owners,
+            counted_at: self.counted_at,
+        })
     }
 }
 

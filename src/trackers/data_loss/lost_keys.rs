@@ -160,8 +160,11 @@ impl DataLossTracker {
             return;
         }
 
-        let total = member.count_shard_keys().filter(|_| !member.is_loading());
-        let (Some(snapshot), Some(total)) = (&member.snapshot, total) else { return };
+        if member.is_loading() {
+            return;
+        }
+        let Some(snapshot) = &member.snapshot else { return };
+        let Some(total) = member.count_shard_keys() else { return };
         let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
 
         let last = self.owners.remove(&member.id);
@@ -175,15 +178,14 @@ impl DataLossTracker {
             }),
         };
 
-        // If it has loaded them, or had them as a replica, clients have deleted them since.
+        // Keys that the node has loaded, or had as a replica, are not lost: clients have deleted them since.
         let before = before.filter(|before| before.count_loaded_keys() == snapshot.count_loaded_keys());
-        let (held, as_replica) = match member.has_foreign_keys() {
-            true => (total, 0),
-            false => (
-                total.max(snapshot.count_loaded_keys().unwrap_or(0)),
-                before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys),
-            ),
-        };
+        let mut held = total;
+        let mut as_replica = 0;
+        if !member.has_foreign_keys() {
+            held = total.max(snapshot.count_loaded_keys().unwrap_or(0));
+            as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
+        }
         let new_loss = possible_loss.filter(|loss| {
             let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
             is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
@@ -200,7 +202,7 @@ impl DataLossTracker {
             slots: member.slots.clone(),
             replied_at: view.polled_at,
             moved_in: if open_loss.is_some() { moved_in } else { 0 },
-            loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
+            loss: if keys.is_cache { None } else { open_loss.or(new_loss) },
             last_reply: LastReply::from_owner(view, member),
             keys,
             total,

@@ -82,11 +82,20 @@ impl WriteHistory {
             return None;
         }
 
-        if self.marks.is_empty() || !self.count_calls(snapshot) {
+        if self.marks.is_empty() {
             return None;
         }
+        let has_new_counts = self.count_calls(snapshot);
+        if !has_new_counts {
+            return None;
+        }
+
         let primary = view.primary_of(member).filter(|primary| primary.is_replicated_by(member))?;
-        std::mem::take(self).find_loss(primary, view.polled_at).filter(|_| !snapshot.is_cache())
+        let as_primary = std::mem::take(self);
+        if snapshot.is_cache() {
+            return None;
+        }
+        as_primary.find_loss(primary, view.polled_at)
     }
 
     fn follow_primary(&mut self, snapshot: &NodeSnapshot, own: &Replication, now: MonotonicTime) {
@@ -98,7 +107,8 @@ impl WriteHistory {
         }
 
         self.last = (offset, now);
-        if !self.count_calls(snapshot) {
+        let has_new_counts = self.count_calls(snapshot);
+        if !has_new_counts {
             return;
         }
 
@@ -119,29 +129,30 @@ impl WriteHistory {
 
     /// Adds the calls since the previous reading. Returns whether this poll has read them.
     fn count_calls(&mut self, snapshot: &NodeSnapshot) -> bool {
-        let is_new = snapshot.command_stats_at == Some(snapshot.queried_at);
-        let Some(counts) = snapshot.command_counts.as_ref().filter(|_| is_new) else { return false };
+        if snapshot.command_stats_at != Some(snapshot.queried_at) {
+            return false;
+        }
+        let Some(counts) = &snapshot.command_counts else { return false };
+
         let saves = SAVING_COMMANDS.iter().filter_map(|name| Some(counts.find(name)?.count_successes()));
         let now = Calls {
             writes: count_write_calls(snapshot).unwrap_or(0),
             saves: saves.fold(0, u64::saturating_add),
         };
         let changes = snapshot.unsigned(CHANGES);
-        let (writes, saves) =
-            match self.readings.add(snapshot, snapshot.queried_at, (now, changes), Window::PREVIOUS) {
+        let step = self.readings.add(snapshot, snapshot.queried_at, (now, changes), Window::PREVIOUS);
+
+        let new = match step {
+            Some((span, (before, earlier_changes))) => {
                 // A write command need not change a key: a consumer may wait for an empty queue.
-                Some((span, (before, earlier))) if changes.is_some() && changes == earlier => {
-                    (0, span.count(now.saves, before.saves))
-                }
-                Some((span, (before, _))) => {
-                    (span.count(now.writes, before.writes), span.count(now.saves, before.saves))
-                }
-                None => (0, now.saves),
-            };
-        self.calls = Calls {
-            writes: self.calls.writes.saturating_add(writes),
-            saves: self.calls.saves.saturating_add(saves),
+                let is_unchanged = changes.is_some() && changes == earlier_changes;
+                let writes = if is_unchanged { 0 } else { span.count(now.writes, before.writes) };
+                Calls { writes, saves: span.count(now.saves, before.saves) }
+            }
+            None => Calls { writes: 0, saves: now.saves },
         };
+        self.calls.writes = self.calls.writes.saturating_add(new.writes);
+        self.calls.saves = self.calls.saves.saturating_add(new.saves);
         true
     }
 

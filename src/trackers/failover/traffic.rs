@@ -359,12 +359,16 @@ impl WatchedFailover {
     /// fall must have begun when it failed. If it is back and nobody uses it, only what the other shards have not lost too is
     /// missing. In all other cases these prove nothing: clients that wait for one node send less to all.
     fn is_missing(&self, age: f64, other_commands: f64, limits: &Limits) -> bool {
-        let Some(ratio) = self.traffic.ratio().filter(|_| !self.has_returned && self.enough_since.is_none())
-        else {
+        if self.has_returned || self.enough_since.is_some() {
             return false;
-        };
-        if self.traffic.is_redirected() || (self.is_without_outage && !self.has_kept_clients) {
-            return self.traffic.is_redirected();
+        }
+        let Some(ratio) = self.traffic.ratio() else { return false };
+
+        if self.traffic.is_redirected() {
+            return true;
+        }
+        if self.is_without_outage && !self.has_kept_clients {
+            return false;
         }
         if self.traffic.redirects.is_none() {
             return true;

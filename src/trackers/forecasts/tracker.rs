@@ -117,8 +117,11 @@ impl ForecastTracker {
     }
 
     fn forecast(&mut self, view: &ClusterView) -> Vec<Forecast> {
-        let mut forecasts =
-            Vec::from_iter(self.resources.values_mut().filter_map(|history| history.forecast()));
+        let mut forecasts = Vec::new();
+        for history in self.resources.values_mut() {
+            forecasts.extend(history.forecast());
+        }
+
         forecasts.retain_mut(|forecast| {
             let resource = forecast.usage.resource;
             let concerns_replicas = matches!(resource, Resource::HostMemory | Resource::Connections);

@@ -14,13 +14,16 @@ use crate::counters::{Readings, Window, count_growth};
 use rce_cluster::model::info::Number;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 
-/// Number of times between two polls that show what is usual: at least, and at most.
+/// Fewest intervals between polls that show what is usual for a server.
 const MIN_USUAL: usize = 2;
+/// Most intervals that are kept for that purpose.
 const MAX_USUAL: usize = 6;
 /// Wake-ups that must be missing. One or two are a matter of timing.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
-/// Seconds of a delay that missing wake-ups must explain to four fifths. Of the rest, half is enough.
+/// Missing wake-ups must explain 80 % of a delay up to so many seconds, and half of the rest: 2.6 s of a delay of 4 s.
 const SHORT_DELAY: f64 = 2.0;
+/// Weight of the first seconds of a delay. Its mean with 1 is the 80 % of [`SHORT_DELAY`].
+const SHORT_DELAY_WEIGHT: f64 = 0.6;
 /// Wake-ups that a probe causes: its connection, its login, its PING and its end.
 const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
 /// Wake-ups for each PING between polls. The other exporter of a pair sends as many, and may share the broken path.
@@ -46,6 +49,14 @@ impl Activity {
     }
 }
 
+/// The counters of a server at one reply, and how often this exporter had woken the server until then.
+#[derive(Clone, Copy, Debug)]
+struct ActivityReading {
+    server: Activity,
+    own_connections: u64,
+    own_pings: u64,
+}
+
 /// The time for which the exporter has waited since the previous reply.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Delay {
@@ -57,8 +68,8 @@ pub(super) struct Delay {
 /// The activity of one process.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ActivityTracker {
-    /// Its counters, with the connections and the PINGs of this exporter.
-    readings: Readings<(Activity, [u64; 2])>,
+    readings: Readings<ActivityReading>,
+    /// The growth per second in the last intervals without a delay, oldest first.
     usual: VecDeque<Activity>,
 }
 
@@ -71,28 +82,42 @@ impl ActivityTracker {
         waited: Duration,
         delay: Option<Delay>,
     ) -> Option<bool> {
-        let now = Activity::from_snapshot(snapshot)?;
-        let own = [snapshot.exporter_connections, snapshot.pings.sent];
-        let (span, (before, earlier_own)) =
-            self.readings.add(snapshot, snapshot.queried_at.plus(waited), (now, own), Window::PREVIOUS)?;
-        let (busy, all_wake_ups) =
-            span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
-        // A delay on the exporter's path holds up its probes and PINGs, too, so their wake-ups must not be missed then.
-        let [connections, pings] = [0, 1].map(|it| count_growth(own[it], earlier_own[it]) as f64);
+        let now = ActivityReading {
+            server: Activity::from_snapshot(snapshot)?,
+            own_connections: snapshot.exporter_connections,
+            own_pings: snapshot.pings.sent,
+        };
+        let (span, before) =
+            self.readings.add(snapshot, snapshot.queried_at.plus(waited), now, Window::PREVIOUS)?;
+        let busy = span.growth(now.server.busy, before.server.busy)?;
+        let all_wake_ups = span.growth(now.server.wake_ups, before.server.wake_ups)?;
+
+        // A delay on the exporter's path holds up its probes and PINGs, too. Their wake-ups must not count as missing.
+        let pings = count_growth(now.own_pings, before.own_pings) as f64;
         let wake_ups = (all_wake_ups - pings * WAKE_UPS_PER_PING).max(0.0);
-        let seconds = span.seconds;
-        if let Some(delay) = delay {
-            return Some(match delay.may_include_clients {
-                true => all_wake_ups < self.count_timer_cycles(snapshot) * (seconds - delay.seconds / 2.0),
-                false => self.is_stall(Activity { busy, wake_ups }, seconds, delay.seconds),
-            });
-        }
-        if seconds > 0.0 {
+
+        let Some(delay) = delay else {
+            let connections = count_growth(now.own_connections, before.own_connections) as f64;
             let wake_ups = (wake_ups - connections * WAKE_UPS_PER_CONNECTION).max(0.0);
-            self.usual.push_back(Activity { busy: busy / seconds, wake_ups: wake_ups / seconds });
+            self.add_usual(Activity { busy, wake_ups }, span.seconds);
+            return None;
+        };
+
+        if delay.may_include_clients {
+            // Clients that are cut off wake nobody, so only missing cycles of the server's timer prove a stall.
+            let expected = self.count_timer_cycles(snapshot) * (span.seconds - delay.seconds / 2.0);
+            return Some(all_wake_ups < expected);
+        }
+        Some(self.is_stall(Activity { busy, wake_ups }, span.seconds, delay.seconds))
+    }
+
+    /// Remembers the growth of the counters in an interval without a delay.
+    fn add_usual(&mut self, growth: Activity, seconds: f64) {
+        if seconds > 0.0 {
+            self.usual
+                .push_back(Activity { busy: growth.busy / seconds, wake_ups: growth.wake_ups / seconds });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
         }
-        None
     }
 
     /// The wake-ups per second that the server counts without any client.
@@ -101,22 +126,32 @@ impl ActivityTracker {
         self.usual.back().map_or(0.0, |usual| usual.wake_ups.min(hz as f64))
     }
 
-    /// Whether the growth in so many seconds explains a delay.
+    /// Whether the `growth` of the counters within `seconds` shows that the server was blocked for `delay` seconds.
     fn is_stall(&self, growth: Activity, seconds: f64, delay: f64) -> bool {
         if self.usual.len() < MIN_USUAL {
             return false;
         }
 
-        let busy = self.usual.iter().map(|usual| usual.busy).sum::<f64>() / self.usual.len() as f64;
-        let wake_ups = self.usual.iter().map(|usual| usual.wake_ups).fold(f64::INFINITY, f64::min);
-        // A short delay takes away fewer wake-ups than an uneven load does.
-        let spread = self.usual.iter().map(|usual| usual.wake_ups - wake_ups).fold(0.0, f64::max);
-        let by_chance = (spread * seconds).min(wake_ups * seconds / 3.0).max(MIN_MISSING_WAKE_UPS);
-        let explained = f64::midpoint(delay, delay.min(SHORT_DELAY) * 0.6);
-        // A server that always works has no time left to show more.
+        // A server that always works has no time left to show more work.
         let is_saturated = growth.busy > seconds - delay / 2.0;
-        is_saturated
-            || growth.busy - busy * seconds >= delay / 2.0
-            || wake_ups * seconds - growth.wake_ups >= (wake_ups * explained).max(by_chance)
+        if is_saturated {
+            return true;
+        }
+
+        let usual_busy = self.usual.iter().map(|usual| usual.busy).sum::<f64>() / self.usual.len() as f64;
+        let extra_work = growth.busy - usual_busy * seconds;
+        if extra_work >= delay / 2.0 {
+            return true;
+        }
+
+        let lowest_rate = self.usual.iter().map(|usual| usual.wake_ups).fold(f64::INFINITY, f64::min);
+        let expected_wake_ups = lowest_rate * seconds;
+        let missing_wake_ups = expected_wake_ups - growth.wake_ups;
+
+        // A short delay takes away fewer wake-ups than an uneven load does.
+        let spread = self.usual.iter().map(|usual| usual.wake_ups - lowest_rate).fold(0.0, f64::max);
+        let by_chance = (spread * seconds).min(expected_wake_ups / 3.0).max(MIN_MISSING_WAKE_UPS);
+        let seconds_to_explain = f64::midpoint(delay, delay.min(SHORT_DELAY) * SHORT_DELAY_WEIGHT);
+        missing_wake_ups >= (lowest_rate * seconds_to_explain).max(by_chance)
     }
 }

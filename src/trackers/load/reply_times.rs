@@ -26,8 +26,10 @@ const MIN_SLOW: usize = 4;
 const MIN_SECONDS: f64 = 10.0;
 /// Probability of a row of fast replies, at the share of slow ones so far, below which the trouble is over.
 const MIN_CHANCE: f64 = 0.01;
-/// Seconds and queries without a slow reply after which nothing is reported, until the next one. It is less than the hold of `node_slow`.
-const MAX_QUIET: (f64, u64) = (40.0, 4);
+/// Seconds without a slow reply after which nothing is reported, until the next slow reply. It is less than the hold of `node_slow`.
+const MAX_QUIET_SECONDS: f64 = 40.0;
+/// The time without a slow reply must also have more than so many queries.
+const MAX_QUIET_QUERIES: u64 = 4;
 /// The usual time is the shortest within so many periods of so many seconds. So a longer path becomes usual within an hour.
 const PERIODS: usize = 6;
 const PERIOD_SECONDS: f64 = 600.0;
@@ -201,11 +203,19 @@ impl ReplyTimes {
             return None;
         }
 
-        let times = Vec::from_iter(self.slow.iter().filter_map(|slow| slow.seconds));
-        let is_quiet = now.seconds_since(last.at) > MAX_QUIET.0 && fast_since > MAX_QUIET.1;
+        let is_quiet = now.seconds_since(last.at) > MAX_QUIET_SECONDS && fast_since > MAX_QUIET_QUERIES;
+        if is_quiet {
+            return None;
+        }
+
         let needed = MIN_SLOW.max((limits.slow_replies_ratio * WINDOW as f64).round() as usize);
-        // One long stall has many missing replies and at most one slow one.
-        if count < needed || times.len() < 2 || last.at.seconds_since(first.at) < MIN_SECONDS || is_quiet {
+        if count < needed || last.at.seconds_since(first.at) < MIN_SECONDS {
+            return None;
+        }
+
+        // One long stall has many missing replies and at most one slow reply.
+        let times = Vec::from_iter(self.slow.iter().filter_map(|slow| slow.seconds));
+        if times.len() < 2 {
             return None;
         }
 

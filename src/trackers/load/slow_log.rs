@@ -1,15 +1,18 @@
 //! Decides when the slow log of a node is read for new entries, and counts them.
 //!
-//! Each entry has the next number, also after `SLOWLOG RESET`. So the newest one shows how many there were, even if the log is full.
+//! Servers number the entries in sequence, also across `SLOWLOG RESET`. So the id of the newest entry shows how many slow commands
+//! there were, even if the log is full.
 
 use super::facts::NodeLoad;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
 use rce_cluster::parse::slow_log::{SlowCommand, SlowLogFailure};
 
-/// Seconds between two readings of a log whose length stays the same: if it is full and has a recent entry, if it is full, and otherwise.
+/// Seconds between two readings of a full log that has a recent entry. New entries do not change the length of a full log.
 const ACTIVE_INTERVAL: f64 = 14.5;
+/// Seconds between two readings of a full log whose entries are old.
 const FULL_INTERVAL: f64 = 60.0;
+/// Seconds between two readings of a log that is not full and keeps its length.
 const QUIET_INTERVAL: f64 = 300.0;
 /// The default of `slowlog-max-len`.
 const DEFAULT_LENGTH: u64 = 128;
@@ -19,7 +22,7 @@ const DEFAULT_LENGTH: u64 = 128;
 enum Position {
     #[default]
     NeverSeen,
-    /// It was empty, perhaps after a reset. That does not show the next number.
+    /// The log was empty, perhaps after a reset, so the id of its next entry is unknown.
     Empty,
     NextId(u64),
 }
@@ -45,21 +48,28 @@ impl Permission {
     }
 }
 
+/// A poll in which a slow log was due to be read.
+#[derive(Clone, Copy, Debug)]
+struct DuePoll {
+    at: MonotonicTime,
+    log_length: u64,
+}
+
 /// The slow log of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlowLogTracker {
     position: Position,
     total: u64,
-    /// Whether it is due until a result arrives. A poll reads only some logs of a large cluster.
+    /// Whether the log was requested and has not arrived. A poll reads only some logs of a large cluster.
     is_awaited: bool,
-    /// Its length when it was last due, and that time.
-    last: Option<(u64, MonotonicTime)>,
+    last_due: Option<DuePoll>,
 }
 
 impl SlowLogTracker {
     /// A new process numbers its entries from 0.
     pub(super) fn follow_restart(&mut self) {
-        if self.last.take().is_some() {
+        if self.last_due.is_some() {
+            self.last_due = None;
             self.position = Position::NextId(0);
         }
     }
@@ -69,11 +79,13 @@ impl SlowLogTracker {
         self.is_awaited = false;
 
         let Some(next) = entries.first().map(|newest| newest.id.saturating_add(1)) else { return };
-        let new = match std::mem::replace(&mut self.position, Position::NextId(next)) {
+        let new = match self.position {
             Position::NeverSeen => 0,
             Position::NextId(known) => next.saturating_sub(known),
-            Position::Empty => self.last.map_or(0, |(length, _)| length).max(entries.len() as u64),
+            Position::Empty => self.last_due.map_or(0, |due| due.log_length).max(entries.len() as u64),
         };
+
+        self.position = Position::NextId(next);
         self.total = self.total.saturating_add(new);
     }
 
@@ -82,49 +94,67 @@ impl SlowLogTracker {
         &mut self,
         snapshot: &NodeSnapshot,
         clock: WallClock,
-        permission: &mut Permission,
+        cluster_permission: &mut Permission,
         load: &mut NodeLoad,
     ) {
-        let (Ok(length), now) = (snapshot.slowlog_length.as_ref().copied(), snapshot.queried_at) else {
-            return;
-        };
+        let Ok(length) = snapshot.slowlog_length else { return };
         if length == 0 && matches!(self.position, Position::NeverSeen) {
             self.position =
                 if has_never_dropped_entries(snapshot) { Position::NextId(0) } else { Position::Empty };
         }
-        let own = match load.slow_log {
-            Some(Ok(_)) => Permission::Granted,
-            Some(Err(SlowLogFailure::Denied | SlowLogFailure::Unsupported)) => Permission::Refused,
-            // A user with one right of administrators probably has the others, too.
-            _ if snapshot.user_names.is_ok() => Permission::Granted,
-            _ => *permission,
-        };
 
-        let is_counted = own != Permission::Refused && !matches!(self.position, Position::NeverSeen);
+        let permission = find_node_permission(snapshot, load, *cluster_permission);
+        let is_counted = permission != Permission::Refused && !matches!(self.position, Position::NeverSeen);
         load.slow_commands = is_counted.then_some(self.total);
-
-        let is_due = self.last.is_none_or(|(known, at)| {
-            known != length
-                || (length > 0 && now.seconds_since(at) >= choose_interval(snapshot, length, clock, load))
-        });
         load.needs_slow_log |= self.is_awaited;
-        if !is_due || matches!(own, Permission::Refused | Permission::Requested) {
+
+        if matches!(permission, Permission::Refused | Permission::Requested) {
+            return;
+        }
+        if !self.is_due(snapshot, length, clock, load) {
             return;
         }
 
-        self.last = Some((length, now));
+        self.last_due = Some(DuePoll { at: snapshot.queried_at, log_length: length });
         self.is_awaited = length > 0 || load.slow_log.is_some();
         load.needs_slow_log |= self.is_awaited;
-        if load.needs_slow_log && own == Permission::NeverTried {
-            *permission = Permission::Requested;
+        if load.needs_slow_log && permission == Permission::NeverTried {
+            *cluster_permission = Permission::Requested;
         }
+    }
+
+    /// Whether the log, which now has `length` entries, may have changed since it was last due.
+    fn is_due(&self, snapshot: &NodeSnapshot, length: u64, clock: WallClock, load: &NodeLoad) -> bool {
+        let Some(last) = self.last_due else { return true };
+        if length != last.log_length {
+            return true;
+        }
+        if length == 0 {
+            return false;
+        }
+
+        snapshot.queried_at.seconds_since(last.at) >= choose_interval(snapshot, length, clock, load)
     }
 }
 
+/// Whether one node allows SLOWLOG GET. If its own replies do not show that, it is taken to be like the rest of the cluster.
+fn find_node_permission(snapshot: &NodeSnapshot, load: &NodeLoad, of_cluster: Permission) -> Permission {
+    match load.slow_log {
+        Some(Ok(_)) => Permission::Granted,
+        Some(Err(SlowLogFailure::Denied | SlowLogFailure::Unsupported)) => Permission::Refused,
+        // A user with one right of administrators probably has the others, too.
+        _ if snapshot.user_names.is_ok() => Permission::Granted,
+        _ => of_cluster,
+    }
+}
+
+/// The seconds between two readings of a log whose length stays the same.
 fn choose_interval(snapshot: &NodeSnapshot, length: u64, clock: WallClock, load: &NodeLoad) -> f64 {
-    if length < snapshot.setting("slowlog-max-len").and_then(|it| it.parse().ok()).unwrap_or(DEFAULT_LENGTH) {
+    let max_length = snapshot.setting("slowlog-max-len").and_then(|it| it.parse().ok());
+    if length < max_length.unwrap_or(DEFAULT_LENGTH) {
         return QUIET_INTERVAL;
     }
+
     let newest = load.slow_log.as_ref().and_then(|log| log.as_ref().ok()?.first());
     let is_old =
         newest.is_some_and(|it| snapshot.server_time(clock).seconds_since(it.ended_at) > QUIET_INTERVAL);

@@ -16,6 +16,25 @@ const INEXACT_WAIT: f64 = 2.0;
 /// Share of a stall that a thread spends on a CPU if its own work is the cause.
 const MIN_CPU_SHARE: f64 = 0.4;
 
+/// Share of a wait that unusual work must fill to count as its cause.
+const MIN_WORK_SHARE: f64 = 0.75;
+/// The share that is enough for a wait of [`INEXACT_WAIT`] or more.
+const MIN_INEXACT_WORK_SHARE: f64 = 0.5;
+
+/// Weight of a script as a cause. Its time contains that of its commands, and a command is the more exact cause.
+const SCRIPT_WEIGHT: f64 = 0.5;
+/// Weight of a fork as a cause. The time of BGSAVE and PSYNC contains their fork, and the fork is the more exact cause.
+const FORK_WEIGHT: f64 = 2.0;
+
+/// A stall within a [`Period`].
+#[derive(Clone)]
+pub(super) struct FoundStall {
+    pub(super) cause: StallCause,
+    pub(super) seconds: f64,
+    /// The stall was over at this time, or earlier.
+    pub(super) latest_end: MonotonicTime,
+}
+
 /// What a node has done between two readings.
 pub(super) struct Period<'a> {
     pub(super) now: &'a CommandReading,
@@ -26,16 +45,16 @@ pub(super) struct Period<'a> {
     pub(super) has_aof: bool,
     /// Seconds of the shortest stall.
     pub(super) shortest: f64,
-    /// Those of the shortest that is reported alone.
+    /// Seconds of the shortest stall that is reported alone.
     pub(super) shortest_alone: f64,
 }
 
 /// Something that may have blocked the node.
 struct Work {
     cause: StallCause,
-    /// Its time, as far as that is unusual.
+    /// The time that this work has taken beyond its usual time. All of its time counts if each piece is a stall.
     seconds: f64,
-    /// The seconds of each piece, if they are stalls.
+    /// The mean seconds of one call, fork or expired key; `None` if that is too short for a stall.
     piece: Option<f64>,
     /// Decides between two kinds of work that contain each other.
     weight: f64,
@@ -71,16 +90,22 @@ impl Period<'_> {
             StallCause::Fork | StallCause::Expiry | StallCause::Eviction => true,
             StallCause::Unknown => false,
         };
+        if !needs_cpu {
+            return false;
+        }
+
         let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span);
-        let Some(cpu) = busy.and_then(|busy| busy.cpu).filter(|_| needs_cpu) else { return false };
+        let Some(cpu) = busy.and_then(|busy| busy.cpu) else { return false };
 
         // The usual work varies, so only half of it is certain.
         let usual = self.calm.and_then(|time| time.busy.cpu).unwrap_or(0.0) / 2.0;
-        cpu * self.span.seconds - usual * (self.span.seconds - seconds).max(0.0) < seconds * MIN_CPU_SHARE
+        let usual_cpu_seconds = usual * (self.span.seconds - seconds).max(0.0);
+        let stalled_cpu_seconds = cpu * self.span.seconds - usual_cpu_seconds;
+        stalled_cpu_seconds < seconds * MIN_CPU_SHARE
     }
 
-    /// The cause, the seconds and the latest end of each stall, oldest first.
-    pub(super) fn find_stalls(&self, waits: &[Wait]) -> Vec<(StallCause, f64, MonotonicTime)> {
+    /// Finds the stalls that the `waits` have met, oldest first, and then the stalls that only the counters show.
+    pub(super) fn find_stalls(&self, waits: &[Wait]) -> Vec<FoundStall> {
         let all = self.list_work(!waits.is_empty());
         let mut left: f64 = all.iter().map(|work| work.seconds).sum();
         let main = all.iter().max_by(|a, b| (a.seconds * a.weight).total_cmp(&(b.seconds * b.weight)));
@@ -90,8 +115,8 @@ impl Period<'_> {
         for wait in waits {
             let waited = wait.seconds();
             let is_confirmed = wait.scope == Scope::Node;
-            let needed = waited * if waited < INEXACT_WAIT { 0.75 } else { 0.5 };
-            let work = main.filter(|_| left >= needed);
+            let needed = waited * if waited < INEXACT_WAIT { MIN_WORK_SHARE } else { MIN_INEXACT_WORK_SHARE };
+            let work = if left >= needed { main } else { None };
 
             // Several shorter stalls do not prove that a long wait was one. They are counted below, and forks always are.
             let has_pieces = work.and_then(|it| it.piece).is_some_and(|piece| piece < needed);
@@ -101,18 +126,20 @@ impl Period<'_> {
 
             if let Some(work) = work {
                 let seconds = self.measure_stall(wait, work, work.seconds / waits.len() as f64);
-                (left, explained) = (left - waited, explained + seconds);
-                stalls.push((work.cause.clone(), seconds, wait.end));
+                left -= waited;
+                explained += seconds;
+                stalls.push(FoundStall { cause: work.cause.clone(), seconds, latest_end: wait.end });
             } else if is_confirmed {
-                stalls.push((self.find_unmeasured_cause(needed), waited, wait.end));
+                let cause = self.find_unmeasured_cause(needed);
+                stalls.push(FoundStall { cause, seconds: waited, latest_end: wait.end });
             }
         }
 
         if let Some(Work { cause, seconds, piece: Some(piece), .. }) = main {
-            let count = ((seconds - explained) / piece)
-                .round()
-                .min((self.span.seconds / piece.max(SHORTEST_STALL)).ceil());
-            stalls.extend(std::iter::repeat_n((cause.clone(), *piece, self.now.reading.at), count as usize));
+            let remaining_pieces = ((seconds - explained) / piece).round();
+            let fitting_pieces = (self.span.seconds / piece.max(SHORTEST_STALL)).ceil();
+            let stall = FoundStall { cause: cause.clone(), seconds: *piece, latest_end: self.now.reading.at };
+            stalls.extend(std::iter::repeat_n(stall, remaining_pieces.min(fitting_pieces) as usize));
         }
         stalls
     }
@@ -133,28 +160,33 @@ impl Period<'_> {
     fn list_work(&self, has_waited: bool) -> Vec<Work> {
         let mut all = Vec::new();
         for calls in self.now.list_calls_since(self.last, self.span) {
-            let piece = measure_piece(calls.seconds, calls.count, self.shortest)
-                .filter(|_| !is_of_module(calls.name));
+            let piece = match measure_piece(calls.seconds, calls.count, self.shortest) {
+                Some(_) if is_of_module(calls.name) => None,
+                piece => piece,
+            };
             if has_waited || piece.is_some() {
                 let calm = self.calm.and_then(|time| time.find_command(calls.name));
                 let usual = calm.map_or(0.0, |it| it.seconds_per_call() * calls.count);
                 let work = Work::new(StallCause::Command((**calls.name).into()), calls.seconds, usual, piece);
-                // The command inside a script is the more exact cause.
-                all.push(Work { weight: if calls.name.is_script() { 0.5 } else { 1.0 }, ..work });
+                let weight = if calls.name.is_script() { SCRIPT_WEIGHT } else { work.weight };
+                all.push(Work { weight, ..work });
             }
         }
 
         let forks = self.growth(Counter::Forks);
         let seconds = forks * self.now.fork_seconds;
-        let fork = Work::new(StallCause::Fork, seconds, 0.0, measure_piece(seconds, forks, self.shortest));
+        let piece = measure_piece(seconds, forks, self.shortest);
+        if has_waited || piece.is_some() {
+            all.push(Work { weight: FORK_WEIGHT, ..Work::new(StallCause::Fork, seconds, 0.0, piece) });
+        }
 
         let usual = self.calm.map_or(0.0, |time| time.share_of(Activity::Expiry) * self.span.seconds);
         let seconds = self.growth(Counter::ExpiryMillis) / 1e3;
         // The search for expired keys takes some time, even if it finds only one.
         let piece = measure_piece(seconds, self.growth(Counter::ExpiredKeys), self.shortest_alone);
-        // BGSAVE and PSYNC have the fork in their own time.
-        let others = [Work { weight: 2.0, ..fork }, Work::new(StallCause::Expiry, seconds, usual, piece)];
-        all.extend(others.into_iter().filter(|work| has_waited || work.piece.is_some()));
+        if has_waited || piece.is_some() {
+            all.push(Work::new(StallCause::Expiry, seconds, usual, piece));
+        }
         all
     }
 

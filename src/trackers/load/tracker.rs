@@ -12,11 +12,11 @@ use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
 use super::slow_log::{Permission, SlowLogTracker};
-use super::stall_causes::Period;
+use super::stall_causes::{FoundStall, Period};
 use super::stalls::{RecentStalls, find_shortest_stall};
 use super::time_use::measure_time_use;
 use super::waits::Waits;
-use crate::counters::{Continuity, Readings, Window};
+use crate::counters::{Continuity, Readings, Span, Window};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -41,7 +41,7 @@ const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
 struct Process {
     readings: Readings<Reading>,
     command_readings: Readings<CommandReading>,
-    /// The next usual time use, and when it was measured.
+    /// The measurement that becomes the usual time use after [`USUAL_INTERVAL`], and its time.
     next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
     replies: ReplyTimes,
     waits: Waits,
@@ -104,7 +104,7 @@ impl LoadTracker {
             if !is_blind {
                 process.load.slow_replies = process.replies.add_query(member, busy, &surroundings);
                 process.load.usual_response = process.replies.usual();
-                process.judge(snapshot.queried_at, limits);
+                process.update_saturation(snapshot.queried_at, limits);
             }
 
             process.slow_log.update(
@@ -113,7 +113,8 @@ impl LoadTracker {
                 &mut self.slow_log_permission,
                 &mut process.load,
             );
-            if std::mem::take(&mut process.has_new_slow_log) {
+            if process.has_new_slow_log {
+                process.has_new_slow_log = false;
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
             }
 
@@ -141,8 +142,9 @@ impl Process {
         let is_restarted = snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted;
         if is_restarted || snapshot.is_loading() {
             let old = std::mem::take(self);
-            (self.load.stall_totals, self.slow_log, self.readings) =
-                (old.load.stall_totals, old.slow_log, old.readings);
+            self.load.stall_totals = old.load.stall_totals;
+            self.slow_log = old.slow_log;
+            self.readings = old.readings;
             self.readings.clear();
         }
 
@@ -155,21 +157,26 @@ impl Process {
     fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
         let mut stalls = Vec::new();
         for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
-            let label = Arc::clone(&member.label);
-            let cause = StallCause::Unknown;
-            let seconds = wait.seconds();
-            let after = wait.start;
-            let before = wait.end;
-            stalls.push(Stall { node: member.id, label, cause, seconds, after, before, lacked_cpu: false });
+            stalls.push(Stall {
+                node: member.id,
+                label: Arc::clone(&member.label),
+                cause: StallCause::Unknown,
+                seconds: wait.seconds(),
+                after: wait.start,
+                before: wait.end,
+                lacked_cpu: false,
+            });
         }
         stalls
     }
 
     /// Adds the counters in a reply, and returns the stalls that they show.
     fn add_counters(&mut self, member: &Member, snapshot: &NodeSnapshot, limits: &Limits) -> Vec<Stall> {
-        let Some(reading) = Reading::from_snapshot(snapshot).filter(|_| !snapshot.is_loading()) else {
+        if snapshot.is_loading() {
             return Vec::new();
-        };
+        }
+        let Some(reading) = Reading::from_snapshot(snapshot) else { return Vec::new() };
+
         self.readings.add(snapshot, reading.at, reading, WINDOW);
         let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
         self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
@@ -182,61 +189,66 @@ impl Process {
         let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
         self.load.stall_totals.get_or_insert_default();
         let step = self.command_readings.add(snapshot, reading.at, now.clone(), WINDOW);
-        if let Some((span, first)) =
-            self.command_readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS)
-        {
-            self.load.time_use = Some(Arc::new(measure_time_use(&now, first, span)));
-        }
-        // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
-        if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
-            && reading.has_only_cpu_time()
-        {
-            busy.share = busy.share.max(time.total()).min(1.0);
-        }
+        self.update_time_use(&now);
+
         let Some((span, last)) = step.filter(|(span, _)| !span.was_reset) else {
             self.load.needs_slow_log = now.has_slow_command(limits.node_response_seconds);
             return self.take_unexplained_stalls(member);
         };
+
         let waits = std::mem::take(&mut self.waits.decided);
-        let calm = self.calm_use.as_deref();
-        let shortest = find_shortest_stall(limits);
-        let has_aof = !waits.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
         let period = Period {
             now: &now,
             last: &last,
             span,
-            calm,
-            has_aof,
-            shortest,
+            calm: self.calm_use.as_deref(),
+            has_aof: !waits.is_empty() && snapshot.unsigned("aof_enabled") == Some(1),
+            shortest: find_shortest_stall(limits),
             shortest_alone: limits.node_response_seconds,
         };
-        let found = period.find_stalls(&waits);
-        let mut stalls = Vec::new();
-        let explained = found.iter().filter(|it| it.0 != StallCause::Unknown).map(|it| it.1).sum();
-        for (cause, seconds, before) in found {
-            let label = Arc::clone(&member.label);
-            let lacked_cpu = period.has_lacked_cpu(&cause, explained);
-            stalls.push(Stall {
-                node: member.id,
-                label,
-                cause,
-                seconds,
-                after: last.reading.at,
-                before,
-                lacked_cpu,
-            });
-        }
-        let last_stall = stalls.last().or(self.load.stalls.last()).map(|stall| stall.before);
-        if last_stall <= self.command_readings.since_first().map(|(_, first)| first.reading.at) {
-            self.calm_use.clone_from(&self.load.time_use);
-        } else if stalls.is_empty() && span.seconds >= MIN_SECONDS {
-            self.calm_use = Some(Arc::new(measure_time_use(&now, &last, span)));
-        }
+        let stalls = describe_stalls(member, &period, period.find_stalls(&waits));
+        self.update_calm_use(&stalls, &now, &last, span);
         stalls
     }
 
+    /// Measures what the main thread has spent its time on within [`WINDOW`].
+    fn update_time_use(&mut self, now: &CommandReading) {
+        if let Some((span, first)) = self.command_readings.since_first()
+            && span.seconds >= MIN_SECONDS
+        {
+            self.load.time_use = Some(Arc::new(measure_time_use(now, first, span)));
+        }
+
+        // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
+        if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
+            && now.reading.has_only_cpu_time()
+        {
+            busy.share = busy.share.max(time.total()).min(1.0);
+        }
+    }
+
+    /// Remembers the time use of the whole window if it has no stall, or else that of the last `span` if it has none.
+    fn update_calm_use(
+        &mut self,
+        new_stalls: &[Stall],
+        now: &CommandReading,
+        last: &CommandReading,
+        span: Span,
+    ) {
+        let last_stall = new_stalls.last().or(self.load.stalls.last());
+        let window_start = self.command_readings.since_first().map(|(_, first)| first.reading.at);
+        let is_window_calm =
+            last_stall.is_none_or(|stall| window_start.is_some_and(|start| stall.before <= start));
+
+        if is_window_calm {
+            self.calm_use.clone_from(&self.load.time_use);
+        } else if new_stalls.is_empty() && span.seconds >= MIN_SECONDS {
+            self.calm_use = Some(Arc::new(measure_time_use(now, last, span)));
+        }
+    }
+
     /// Decides whether the node is saturated, and what is usual for it.
-    fn judge(&mut self, now: MonotonicTime, limits: &Limits) {
+    fn update_saturation(&mut self, now: MonotonicTime, limits: &Limits) {
         let load = &mut self.load;
         let limit = find_busy_limit(load, limits);
         load.is_saturated = is_saturated(load, limit);
@@ -256,4 +268,25 @@ impl Process {
             load.usual_time_use = Some(older.map_or(time_use, |(older, _)| older));
         }
     }
+}
+
+/// Completes the stalls of a period with their node, and with whether the node lacked a CPU.
+fn describe_stalls(member: &Member, period: &Period<'_>, found: Vec<FoundStall>) -> Vec<Stall> {
+    let with_cause = found.iter().filter(|stall| stall.cause != StallCause::Unknown);
+    let explained_seconds = with_cause.map(|stall| stall.seconds).sum();
+
+    let mut stalls = Vec::new();
+    for FoundStall { cause, seconds, latest_end } in found {
+        let lacked_cpu = period.has_lacked_cpu(&cause, explained_seconds);
+        stalls.push(Stall {
+            node: member.id,
+            label: Arc::clone(&member.label),
+            cause,
+            seconds,
+            after: period.last.reading.at,
+            before: latest_end,
+            lacked_cpu,
+        });
+    }
+    stalls
 }

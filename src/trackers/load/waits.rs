@@ -23,15 +23,16 @@ struct Silence {
 /// The long waits for one process. They do not overlap, and the oldest is first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Waits {
-    /// Those up to the last reply, until they are taken. The proven ones have [`Scope::Node`].
+    /// The waits up to the last reply, until the caller takes them. A wait in which the server was blocked has [`Scope::Node`].
     pub(super) decided: Vec<Wait>,
+    /// The waits since the last reply. The counters in the next reply decide about them.
     new: Vec<Wait>,
     silence: Option<Silence>,
     activity: ActivityTracker,
 }
 
 impl Waits {
-    /// Adds the waits for PINGs, and that for the poll. A round trip to the node takes the `usual` time.
+    /// Adds the waits for the PINGs since the last poll, and the wait for this query. A round trip to the node takes the `usual` time.
     pub(super) fn add_query(
         &mut self,
         view: &ClusterView,
@@ -41,46 +42,81 @@ impl Waits {
         is_owner: bool,
         limits: &Limits,
     ) {
-        let at = snapshot.queried_at;
-        let max_response = limits.node_response_seconds;
-        for wait in snapshot.pings.waits.iter().filter(|wait| wait.scope != Scope::OneConnection) {
-            let wait = Wait { start: wait.start.plus(usual), ..*wait };
-            if wait.seconds() >= find_shortest_stall(limits)
-                && self.decided.len() + self.new.len() < MAX_COUNTED
-            {
-                self.new.push(wait);
-            }
-        }
-        let Some(response) = measure_response(view, snapshot).filter(|_| snapshot.info.is_ok()) else {
-            let silence = self.silence.get_or_insert(Silence { first: at, last: at, was_blind: false });
-            (silence.last, silence.was_blind) = (at, silence.was_blind || are_all_silent(view));
+        self.add_ping_waits(snapshot, usual, limits);
+
+        let response = if snapshot.info.is_ok() { measure_response(view, snapshot) } else { None };
+        let Some(response) = response else {
+            self.extend_silence(view, snapshot.queried_at);
             return;
         };
-        let silence = self.silence.take();
+
         // Most replicas get no PINGs. Their counters need no comparison while they reply in time.
-        let is_calm = silence.is_none() && self.new.is_empty() && response.as_secs_f64() <= max_response;
+        let max_response = limits.node_response_seconds;
+        let is_calm = self.silence.is_none() && self.new.is_empty() && response.as_secs_f64() <= max_response;
         if is_calm && !is_owner && snapshot.pings.sent == 0 {
             return;
         }
+
         let waited = snapshot.measure_wait_for_info(clock).unwrap_or(response);
+        let delay = self.add_reply(snapshot, response, waited, max_response);
+        let was_blocked = self.activity.add_reply(snapshot, waited, delay) == Some(true);
+        self.decide_new_waits(was_blocked);
+    }
+
+    /// Adds the waits for PINGs that are long enough for a stall, without the `usual` time of a round trip.
+    fn add_ping_waits(&mut self, snapshot: &NodeSnapshot, usual: Duration, limits: &Limits) {
+        for wait in snapshot.pings.waits.iter().filter(|wait| wait.scope != Scope::OneConnection) {
+            let wait = Wait { start: wait.start.plus(usual), ..*wait };
+            let is_full = self.decided.len() + self.new.len() >= MAX_COUNTED;
+            if wait.seconds() >= find_shortest_stall(limits) && !is_full {
+                self.new.push(wait);
+            }
+        }
+    }
+
+    /// Notes a query that got no reply.
+    fn extend_silence(&mut self, view: &ClusterView, at: MonotonicTime) {
+        let silence = self.silence.get_or_insert(Silence { first: at, last: at, was_blind: false });
+        silence.last = at;
+        silence.was_blind = silence.was_blind || are_all_silent(view);
+    }
+
+    /// Ends the silence, and adds a wait if the reply is late. Returns the delay that the counters of the server must explain.
+    ///
+    /// The reply has arrived after `response`, and the server has run INFO after `waited`.
+    fn add_reply(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        response: Duration,
+        waited: Duration,
+        max_response: f64,
+    ) -> Option<Delay> {
+        let silence = self.silence.take();
         let mut seconds: f64 =
-            self.new.iter().filter(|it| it.scope.has_common_end()).map(Wait::seconds).sum();
-        let may_include_clients = seconds == 0.0 && silence.is_some_and(|it| it.was_blind);
-        let start = silence.map_or(at, |it| it.first);
-        let end = at.plus(response);
-        let is_late = (silence.is_some() || waited.as_secs_f64() > max_response)
-            && end.seconds_since(start) > max_response;
+            self.new.iter().filter(|wait| wait.scope.has_common_end()).map(Wait::seconds).sum();
+        let may_include_clients = seconds == 0.0 && silence.is_some_and(|silence| silence.was_blind);
+
+        let start = silence.map_or(snapshot.queried_at, |silence| silence.first);
+        let end = snapshot.queried_at.plus(response);
+        let was_held_up = silence.is_some() || waited.as_secs_f64() > max_response;
+        let is_late = was_held_up && end.seconds_since(start) > max_response;
         if is_late && !self.is_query_measured(snapshot, silence) {
             self.add_late_query(start, end);
             // The queries that never arrived are missing wake-ups, too. So the counters must explain the whole silence.
-            let silent = silence.map_or(0.0, |it| it.last.seconds_since(it.first));
+            let silent = silence.map_or(0.0, |silence| silence.last.seconds_since(silence.first));
             seconds = seconds.max(silent).max(waited.as_secs_f64()).max(max_response);
         }
-        let delay = (seconds > 0.0).then_some(Delay { seconds, may_include_clients });
-        let was_blocked = self.activity.add_reply(snapshot, waited, delay) == Some(true);
-        for wait in self.new.drain(..) {
-            let is_proven = was_blocked && wait.scope == Scope::NodeOrPath;
-            self.decided.push(if is_proven { Wait { scope: Scope::Node, ..wait } } else { wait });
+
+        (seconds > 0.0).then_some(Delay { seconds, may_include_clients })
+    }
+
+    /// Moves the new waits to the decided waits. If the server was blocked, the network path is ruled out as their cause.
+    fn decide_new_waits(&mut self, was_blocked: bool) {
+        for mut wait in self.new.drain(..) {
+            if was_blocked && wait.scope == Scope::NodeOrPath {
+                wait.scope = Scope::Node;
+            }
+            self.decided.push(wait);
         }
     }
 
@@ -96,11 +132,12 @@ impl Waits {
         }
     }
 
-    /// Adds a wait that only polls have met. It replaces the waits within it.
+    /// Adds a wait that no PING has measured, from the times of the queries. It replaces the waits that it overlaps.
     fn add_late_query(&mut self, start: MonotonicTime, end: MonotonicTime) {
         let mut wait = Wait { replied_at: MonotonicTime::default(), start, end, scope: Scope::NodeOrPath };
         while let Some(part) = self.new.pop_if(|other| other.end > start) {
-            wait = Wait { replied_at: part.replied_at, start: part.start.min(start), ..wait };
+            wait.replied_at = part.replied_at;
+            wait.start = part.start.min(start);
         }
         self.new.push(wait);
     }

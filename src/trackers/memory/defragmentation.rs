@@ -15,17 +15,19 @@ const WINDOW: Window = Window { seconds: 300.0, spacing: 14.7 };
 const WORK_SECONDS: f64 = 59.0;
 /// Shortest time over which the share of child processes is measured, in seconds.
 const MIN_CHILD_SECONDS: f64 = 119.0;
+/// Defragmentation counts as active if it has worked in one of so many latest intervals between readings.
+const ACTIVE_STEPS: usize = 2;
 
 /// Active defragmentation of one node in the last minutes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Defragmentation {
     /// Whether the node was observed for long enough to measure `work`.
     pub is_measured: bool,
-    /// Whether it has worked since one of the last two readings.
+    /// Whether defragmentation has worked since one of the last two readings.
     pub is_active: bool,
-    /// Its last minute of work; `None` if it has worked for less.
+    /// The last minute in which defragmentation has worked; `None` if it has worked for less.
     pub work: Option<DefragmentationWork>,
-    /// The share of the time with a child process, during which it pauses; 0 until minutes were observed.
+    /// The share of the time in which a child process has paused defragmentation; 0 until two minutes were observed.
     pub paused_share: f64,
 }
 
@@ -33,13 +35,15 @@ pub struct Defragmentation {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DefragmentationWork {
     pub seconds: f64,
-    /// The objects that it has moved, and those that it has left in place.
+    /// The objects that were moved.
     pub hits: u64,
+    /// The objects that were left in place.
     pub misses: u64,
     /// Bytes by which the gaps have shrunk; negative if they have grown.
     pub closed: f64,
 }
 
+/// What one reply to INFO shows about active defragmentation.
 #[derive(Clone, Copy, Debug)]
 struct Reading {
     gaps: u64,
@@ -99,19 +103,24 @@ fn summarize(readings: &Readings<Reading>) -> Defragmentation {
 
     for (age, (span, now, before)) in steps.into_iter().rev().enumerate() {
         observed += span.seconds;
-        paused += if now.has_child { span.seconds } else { 0.0 };
+        if now.has_child {
+            paused += span.seconds;
+        }
 
         let hits = span.count(now.hits, before.hits);
         let misses = span.count(now.misses, before.misses);
         // The time of a pass also grows while it pauses.
         let has_run = !now.has_child && span.count(now.millis, before.millis) > 0;
-        if (hits > 0 || misses > 0 || has_run) && work.seconds < WORK_SECONDS {
-            is_active |= age < 2;
-            work.seconds += span.seconds;
-            work.hits = work.hits.saturating_add(hits);
-            work.misses = work.misses.saturating_add(misses);
-            work.closed += before.gaps as f64 - now.gaps as f64;
+        let has_worked = hits > 0 || misses > 0 || has_run;
+        if !has_worked || work.seconds >= WORK_SECONDS {
+            continue;
         }
+
+        is_active |= age < ACTIVE_STEPS;
+        work.seconds += span.seconds;
+        work.hits = work.hits.saturating_add(hits);
+        work.misses = work.misses.saturating_add(misses);
+        work.closed += before.gaps as f64 - now.gaps as f64;
     }
 
     Defragmentation {

@@ -173,8 +173,10 @@ impl NodeCalls {
     }
 
     fn add_received_calls(&mut self, growth: &Growth<'_>, now: MonotonicTime) {
-        let [restore, select, auth] =
-            ["restore-asking", "select", "auth"].map(|name| growth.find_calls(name));
+        let restore = growth.find_calls("restore-asking");
+        let select = growth.find_calls("select");
+        let auth = growth.find_calls("auth");
+
         let has_run = restore.has(CallField::Failed);
         if has_run || restore.has(CallField::Rejected) {
             let codes = growth.now.errors.iter().filter(|(code, _)| growth.count_errors(code) > 0);
@@ -182,17 +184,18 @@ impl NodeCalls {
             self.refusal = Some(Refusal { at: now, has_run, codes });
         }
 
-        let is_reached = [&restore, &select]
-            .iter()
-            .any(|calls| calls.has(CallField::Calls) || calls.has(CallField::Rejected));
-        let lacks_login = select.has(CallField::Rejected) && growth.count_errors(NOAUTH) > 0;
-        for (seen_at, is_seen) in [
-            (&mut self.reached_at, is_reached),
-            (&mut self.failed_login_at, auth.has(CallField::Failed)),
-            (&mut self.missing_login_at, lacks_login),
-            (&mut self.missing_database_at, select.has(CallField::Failed)),
-        ] {
-            *seen_at = is_seen.then_some(now).or(*seen_at);
+        let has_arrived = |calls: &CallGrowth| calls.has(CallField::Calls) || calls.has(CallField::Rejected);
+        if has_arrived(&restore) || has_arrived(&select) {
+            self.reached_at = Some(now);
+        }
+        if auth.has(CallField::Failed) {
+            self.failed_login_at = Some(now);
+        }
+        if select.has(CallField::Rejected) && growth.count_errors(NOAUTH) > 0 {
+            self.missing_login_at = Some(now);
+        }
+        if select.has(CallField::Failed) {
+            self.missing_database_at = Some(now);
         }
     }
 }

@@ -23,7 +23,7 @@ const SETTLING_SECONDS: f64 = 30.0;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FailedMigrate {
     pub error: MigrateError,
-    /// The poll that has shown it.
+    /// The poll that has shown the failure.
     pub at: MonotonicTime,
     /// Whether it has happened shortly before that poll. Otherwise it can be from an earlier migration.
     pub is_dated: bool,
@@ -63,9 +63,9 @@ impl MigrateTracker {
         let open = open.iter().filter(|it| it.mechanism == MigrationMechanism::SetSlot && !it.is_left_over);
         let by_ends = group_by(open, |it| it.source.zip(it.target));
         let is_silent = |id| view.member(id).is_some_and(|member| member.cluster_nodes().is_none());
-        self.failures.retain(|ends, failure| match by_ends.get(&Some(*ends)) {
-            Some(slots) => slots.iter().any(|slot| slot.started_at <= Some(failure.at)),
-            None => is_silent(ends.0) || is_silent(ends.1),
+        self.failures.retain(|&(source, target), failure| match by_ends.get(&Some((source, target))) {
+            Some(slots) => was_any_open_at(slots, failure.at),
+            None => is_silent(source) || is_silent(target),
         });
 
         let mut calls = BTreeMap::new();
@@ -74,7 +74,9 @@ impl MigrateTracker {
             if let Some(failure) = self.find_new_failure(view, ends, &slots) {
                 self.failures.insert(ends, failure);
             }
-            calls.extend(self.summarize(ends, &slots).map(|summary| (ends, summary)));
+            if let Some(summary) = self.summarize(ends, &slots) {
+                calls.insert(ends, summary);
+            }
         }
         CallsByMigration(calls)
     }
@@ -86,14 +88,19 @@ impl MigrateTracker {
         ends: Ends,
         slots: &[&OpenMigration],
     ) -> Option<FailedMigrate> {
-        let failure = self.nodes.get(&ends.0)?.failure?;
-        let at = failure.at.filter(|at| slots.iter().any(|slot| slot.started_at <= Some(*at)))?;
+        let (source_id, target_id) = ends;
+        let failure = self.nodes.get(&source_id)?.failure?;
+        let at = failure.at?;
+        if !was_any_open_at(slots, at) {
+            return None;
+        }
 
         let unread = NodeCalls::default();
-        let target = self.nodes.get(&ends.1).unwrap_or(&unread);
+        let target = self.nodes.get(&target_id).unwrap_or(&unread);
         if let Some(known) = self.failures.get(&ends) {
             let is_news = if known.at == at { !known.is_settled } else { failure.after.is_some() };
-            if !is_news || target.read_at < Some(at) {
+            let is_target_read = target.read_at.is_some_and(|read_at| read_at >= at);
+            if !is_news || !is_target_read {
                 return None;
             }
         }
@@ -114,6 +121,11 @@ impl MigrateTracker {
         let is_succeeding = slots.iter().any(|slot| source.succeeded_after >= slot.progressed_at);
         Some(if is_succeeding { MigrateCalls::Succeeding } else { MigrateCalls::Stopped })
     }
+}
+
+/// Whether one of the slots was already open at a time. A slot whose start is unknown counts as open.
+fn was_any_open_at(slots: &[&OpenMigration], at: MonotonicTime) -> bool {
+    slots.iter().any(|slot| slot.started_at.is_none_or(|started_at| started_at <= at))
 }
 
 /// Whether the target shows a slot of the source as open, or does not reply.

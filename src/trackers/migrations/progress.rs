@@ -19,11 +19,22 @@ use rce_cluster::model::time::MonotonicTime;
 type MigrationKey = (MigrationMechanism, Option<u16>, Option<NodeId>);
 
 /// Longest time between two polls, in seconds, after which equal numbers of keys count as no progress. After a longer pause
-/// of the exporter, others may have been written in the place of those that moved.
+/// of the exporter, new keys may have been written in the place of the keys that moved.
 const MAX_PAUSE: f64 = 300.0;
 
 /// Seconds for which a source keeps an idle connection of `MIGRATE` open.
 const SOCKET_SECONDS: f64 = 10.0;
+
+/// The last poll that has shown each sign of moving keys. The counters can show one move in different polls.
+#[derive(Clone, Copy, Debug, Default)]
+struct MoveSigns {
+    /// The slot had fewer keys than before.
+    fewer_at: MonotonicTime,
+    /// The source had sent keys.
+    sent_at: MonotonicTime,
+    /// The target had stored keys.
+    stored_at: MonotonicTime,
+}
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct MigrationProgress {
@@ -35,37 +46,78 @@ struct MigrationProgress {
     /// Source and target; `None` after a restart of the exporter, until a poll shows them.
     #[serde(skip)]
     ends: Option<[Option<NodeId>; 2]>,
-    /// The successful calls of `MIGRATE` on the source, and of `RESTORE-ASKING` on the target.
+    /// The successful calls of `MIGRATE` on the source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sent: Option<u64>,
+    /// The successful calls of `RESTORE-ASKING` on the target.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     stored: Option<u64>,
-    /// The last polls in which the slot had fewer keys, the source had sent keys, and the target had stored keys. The counters
-    /// can show one move in different polls.
     #[serde(skip)]
-    signs_at: [MonotonicTime; 3],
+    signs: MoveSigns,
 }
 
 impl MigrationProgress {
+    fn new(migration: &OpenMigration, now: MonotonicTime) -> Self {
+        Self {
+            last_seen: now,
+            first_seen: now,
+            keys: migration.keys_remaining,
+            received: migration.received_bytes,
+            progressed_at: now,
+            ends: Some([migration.source, migration.target]),
+            sent: None,
+            stored: None,
+            signs: MoveSigns { fewer_at: now, sent_at: now, stored_at: now },
+        }
+    }
+
+    /// Adds a poll that shows the migration as open.
+    fn update(&mut self, view: &ClusterView, migration: &OpenMigration) {
+        self.follow_keys(view, migration);
+
+        let was_paused = view.polled_at.seconds_since(self.last_seen) > MAX_PAUSE;
+        let new_bytes =
+            migration.received_bytes.zip(self.received).and_then(|(now, before)| measure_growth(now, before));
+        if was_paused || new_bytes.is_some_and(|bytes| bytes > 0) {
+            self.progressed_at = view.polled_at;
+        }
+
+        self.last_seen = view.polled_at;
+        self.ends = Some([migration.source, migration.target]);
+        self.keys = migration.keys_remaining.or(self.keys);
+        self.received = migration.received_bytes.or(self.received);
+    }
+
     /// Adds the signs that keys have moved. The last progress is as old as the oldest of them. An unknown sign does not count.
     fn follow_keys(&mut self, view: &ClusterView, open: &OpenMigration) {
         let now = view.polled_at;
         let has_fewer = has_decreased(self.keys, open.keys_remaining);
-        let mut signs = [has_fewer; 3];
+        let mut has_sent = None;
+        let mut has_stored = None;
         if open.mechanism == MigrationMechanism::SetSlot {
-            let sockets =
-                open.source.and_then(|id| view.replying_node(id)?.unsigned("migrate_cached_sockets"));
-            let sockets = sockets.filter(|_| now.seconds_since(self.last_seen) <= SOCKET_SECONDS);
-            let has_sent = follow_counter(&mut self.sent, count_successes(view, open.source, "migrate"));
-            let has_stored =
+            has_sent = follow_counter(&mut self.sent, count_successes(view, open.source, "migrate"))
+                .or_else(|| self.has_migrate_socket(view, open));
+            has_stored =
                 follow_counter(&mut self.stored, count_successes(view, open.target, "restore-asking"));
-            signs[1] = has_sent.or(sockets.map(|count| count > 0)).unwrap_or(has_fewer);
-            signs[2] = has_stored.unwrap_or(has_fewer);
         }
-        for (at, is_seen) in self.signs_at.iter_mut().zip(signs) {
-            *at = if is_seen { now } else { self.progressed_at.max(*at) };
+
+        let date_sign = |is_seen, last_at| if is_seen { now } else { self.progressed_at.max(last_at) };
+        let fewer_at = date_sign(has_fewer, self.signs.fewer_at);
+        let sent_at = date_sign(has_sent.unwrap_or(has_fewer), self.signs.sent_at);
+        let stored_at = date_sign(has_stored.unwrap_or(has_fewer), self.signs.stored_at);
+
+        self.signs = MoveSigns { fewer_at, sent_at, stored_at };
+        self.progressed_at = now.min(fewer_at).min(sent_at).min(stored_at);
+    }
+
+    /// Whether the source has a connection of `MIGRATE` open; `None` if it could have opened and closed one since the last poll.
+    fn has_migrate_socket(&self, view: &ClusterView, open: &OpenMigration) -> Option<bool> {
+        if view.polled_at.seconds_since(self.last_seen) > SOCKET_SECONDS {
+            return None;
         }
-        self.progressed_at = self.signs_at.into_iter().fold(now, Ord::min);
+
+        let sockets = view.replying_node(open.source?)?.unsigned("migrate_cached_sockets")?;
+        Some(sockets > 0)
     }
 
     /// Whether its source or its target does not reply. That may be the only node that shows the migration.
@@ -93,29 +145,13 @@ impl MigrationTracker {
             let slot = migration.slots.iter().next();
             let node = if slot.is_some() { migration.source } else { migration.target.or(migration.source) };
             let key = (migration.mechanism, slot, node);
-            let keys = migration.keys_remaining;
-            let received = migration.received_bytes;
-            let new = MigrationProgress {
-                last_seen: view.polled_at,
-                first_seen: view.polled_at,
-                keys,
-                received,
-                progressed_at: view.polled_at,
-                ends: Some([migration.source, migration.target]),
-                sent: None,
-                stored: None,
-                signs_at: [view.polled_at; 3],
+
+            let mut seen = match previous.get(&key) {
+                Some(seen) => *seen,
+                None => MigrationProgress::new(migration, view.polled_at),
             };
-            let mut seen = previous.get(&key).copied().unwrap_or(new);
-            let was_paused = view.polled_at.seconds_since(seen.last_seen) > MAX_PAUSE;
-            let new_bytes = received.zip(seen.received).and_then(|(now, before)| measure_growth(now, before));
-            seen.follow_keys(view, migration);
-            if was_paused || new_bytes > Some(0) {
-                seen.progressed_at = view.polled_at;
-            }
-            (seen.last_seen, seen.ends) = (view.polled_at, new.ends);
-            seen.keys = keys.or(seen.keys);
-            seen.received = received.or(seen.received);
+            seen.update(view, migration);
+
             migration.started_at = migration.started_at.or(Some(seen.first_seen));
             migration.progressed_at = Some(seen.progressed_at);
             self.open.insert(key, seen);

@@ -26,6 +26,20 @@ const MAX_DONE_RATIO: f64 = 0.99;
 /// Number of reshards that are kept.
 const MAX_RESHARDS: usize = 128;
 
+/// An amount of data that has moved, or that moves per second.
+#[derive(Clone, Copy, Debug, Default)]
+struct MovedData {
+    keys: f64,
+    bytes: f64,
+}
+
+/// How far the open slots of a transfer are. Each figure is `None` if it cannot be estimated.
+#[derive(Clone, Copy, Debug, Default)]
+struct Completion {
+    done_ratio: Option<f64>,
+    seconds_left: Option<f64>,
+}
+
 /// Keys and bytes that have moved until some time.
 #[derive(Clone, Copy, Debug)]
 struct Sample {
@@ -82,19 +96,20 @@ impl SlotTransferTracker {
         let mut known = std::mem::take(&mut self.running);
         let mut transfers = Vec::with_capacity(pairs.len());
         for pair in pairs.iter().copied() {
+            let (source, target) = pair;
             let step = TransferStep {
                 view,
                 previous,
                 replies,
-                source: pair.0,
-                target: pair.1,
-                sources_of_target: pairs.iter().filter(|other| other.1 == pair.1).count(),
+                source,
+                target,
+                sources_of_target: pairs.iter().filter(|(_, other)| *other == target).count(),
                 moved: moved.remove(&pair).unwrap_or_default(),
                 open: open.remove(&pair).unwrap_or_default(),
             };
 
             let mut transfer = known.remove(&pair).unwrap_or_else(|| step.start());
-            let (keys, bytes) = transfer.add(&step);
+            let MovedData { keys, bytes } = transfer.add(&step);
             self.totals.keys += keys;
             self.totals.bytes += bytes;
             if keys > 0.0 || bytes > 0.0 || !step.moved.is_empty() {
@@ -109,13 +124,11 @@ impl SlotTransferTracker {
 
     /// Adds a step in which something has moved to the last reshard, or begins a new one.
     fn add_to_reshard(&mut self, step: &TransferStep<'_>) {
-        let (Some(previous), Some(source), Some(target)) =
-            (step.previous, step.source_before(), step.view.member(step.target))
-        else {
-            return;
-        };
+        let Some(previous) = step.previous else { return };
+        let Some(source) = step.source_before() else { return };
+        let Some(target) = step.view.member(step.target) else { return };
 
-        // Such slots have a new owner, but no keys have moved.
+        // Slots from the same shard or from a failed node have a new owner, but no keys have moved.
         if source.shard == target.shard || source.is_failed {
             return;
         }
@@ -195,10 +208,16 @@ impl TransferStep<'_> {
         let all = snapshot.count_keys().map_or(0, |(keys, _)| keys) as f64;
         let mean = all / f64::from(source.slots.len().max(1));
 
-        let counted = snapshot.slot_key_counts.iter().filter(|(slot, _)| self.moved.contains(*slot));
-        let (slots, keys) =
-            counted.fold((0, 0.0), |(slots, keys), (_, count)| (slots + 1, keys + *count as f64));
-        keys + mean * f64::from(self.moved.len().saturating_sub(slots))
+        let mut counted_slots = 0;
+        let mut counted_keys = 0.0;
+        for (slot, keys) in &snapshot.slot_key_counts {
+            if self.moved.contains(*slot) {
+                counted_slots += 1;
+                counted_keys += *keys as f64;
+            }
+        }
+
+        counted_keys + mean * f64::from(self.moved.len().saturating_sub(counted_slots))
     }
 
     /// The keys that a view shows on the source in each slot that is open now; `None` if the source was not queried.
@@ -253,61 +272,70 @@ impl TransferStep<'_> {
 
 impl RunningTransfer {
     /// Adds what has moved since the previous poll, and returns it in keys and bytes.
-    fn add(&mut self, step: &TransferStep<'_>) -> (f64, f64) {
+    fn add(&mut self, step: &TransferStep<'_>) -> MovedData {
         let Some(last) = self.samples.back().copied().filter(|last| last.at < step.view.polled_at) else {
-            return (0.0, 0.0);
+            return MovedData::default();
         };
+
+        let received = step.received_bytes().unwrap_or(0.0);
+        self.is_atomic |= step.is_atomic() || received > 0.0;
         self.moved_slots += step.moved.len();
-        let size = step.bytes_per_key().unwrap_or(0.0);
-        let received = step.received_bytes();
-        self.is_atomic |= step.is_atomic() || received.is_some_and(|bytes| bytes > 0.0);
-        let received = self.is_atomic.then(|| received.unwrap_or(0.0));
-        let (keys, bytes) = match received {
-            Some(bytes) => (if size > 0.0 { bytes / size } else { 0.0 }, bytes),
-            None => {
-                let keys = step.moved_keys() + step.departed_keys().unwrap_or(0.0);
-                (keys, keys * size)
-            }
+
+        let key_size = step.bytes_per_key().unwrap_or(0.0);
+        let moved = if self.is_atomic {
+            let keys = if key_size > 0.0 { received / key_size } else { 0.0 };
+            MovedData { keys, bytes: received }
+        } else {
+            let keys = step.moved_keys() + step.departed_keys().unwrap_or(0.0);
+            MovedData { keys, bytes: keys * key_size }
         };
+
         self.samples.push_back(Sample {
             at: step.view.polled_at,
-            keys: last.keys + keys,
-            bytes: last.bytes + bytes,
+            keys: last.keys + moved.keys,
+            bytes: last.bytes + moved.bytes,
         });
         while self.samples.len() > 2 && step.view.polled_at.seconds_since(self.samples[1].at) >= RATE_WINDOW {
             self.samples.pop_front();
         }
-        (keys, bytes)
+        moved
     }
 
     fn summarize(&mut self, step: &TransferStep<'_>) -> SlotTransfer {
         let rates = self.rates();
-        let (done_ratio, seconds_left) = match step.is_atomic() {
-            true => self.atomic_progress(step, rates.map(|(_, bytes)| bytes)),
-            false => self.setslot_progress(step, rates.map(|(keys, _)| keys)),
+        let keys_per_second = rates.map(|rates| rates.keys);
+        let bytes_per_second = rates.map(|rates| rates.bytes);
+        let Completion { done_ratio, seconds_left } = if step.is_atomic() {
+            self.atomic_progress(step, bytes_per_second)
+        } else {
+            self.setslot_progress(step, keys_per_second)
         };
+
         SlotTransfer {
             source: step.source,
             target: step.target,
             moved_slots: self.moved_slots,
-            keys_per_second: rates.map(|(keys, _)| keys),
-            bytes_per_second: rates.map(|(_, bytes)| bytes),
+            keys_per_second,
+            bytes_per_second,
             done_ratio,
             seconds_left,
         }
     }
 
     /// Keys and bytes per second.
-    fn rates(&self) -> Option<(f64, f64)> {
+    fn rates(&self) -> Option<MovedData> {
         let first = self.samples.front()?;
         let last = self.samples.back()?;
         let span = last.at.seconds_since(first.at);
-        let rates = ((last.keys - first.keys) / span, (last.bytes - first.bytes) / span);
-        (span >= MIN_RATE_WINDOW).then_some(rates)
+        if span < MIN_RATE_WINDOW {
+            return None;
+        }
+
+        Some(MovedData { keys: (last.keys - first.keys) / span, bytes: (last.bytes - first.bytes) / span })
     }
 
-    /// Share that is done and seconds left of atomic migrations.
-    fn atomic_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> (Option<f64>, Option<f64>) {
+    /// Estimates how far the atomic migrations are. The `rate` is in bytes per second.
+    fn atomic_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> Completion {
         if self.earlier_bytes.is_none() {
             // The exporter was started later: assumes that the migration had the present speed before.
             let started_at = step.open.iter().filter_map(|migration| migration.started_at).min();
@@ -318,17 +346,17 @@ impl RunningTransfer {
 
         let moved = self.earlier_bytes.zip(self.samples.back()).map(|(earlier, last)| earlier + last.bytes);
         let Some((moved, total)) = moved.zip(step.atomic_bytes().filter(|total| *total > 0.0)) else {
-            return (None, None);
+            return Completion::default();
         };
 
         let left = (total - moved).max(0.0);
         let seconds_left = rate.filter(|rate| *rate > 0.0 && left > 0.0).map(|rate| left / rate);
-        (Some((moved / total).min(MAX_DONE_RATIO)), seconds_left)
+        Completion { done_ratio: Some((moved / total).min(MAX_DONE_RATIO)), seconds_left }
     }
 
-    /// Share that is done and seconds left of the slots that are open by SETSLOT, if any was open in an earlier poll.
-    fn setslot_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> (Option<f64>, Option<f64>) {
-        let Some(open) = step.count_open_slots(step.view) else { return (None, None) };
+    /// Estimates how far the slots are that SETSLOT has opened, if any was open in an earlier poll. The `rate` is in keys per second.
+    fn setslot_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> Completion {
+        let Some(open) = step.count_open_slots(step.view) else { return Completion::default() };
 
         self.first_counts.retain(|slot, _| open.contains_key(slot));
         let is_known = !self.first_counts.is_empty();
@@ -340,10 +368,10 @@ impl RunningTransfer {
         let total: f64 = self.first_counts.values().map(|keys| *keys as f64).sum();
         let left: f64 = open.values().map(|keys| *keys as f64).sum();
         if !is_known || total <= 0.0 {
-            return (None, None);
+            return Completion::default();
         }
 
         let seconds_left = rate.filter(|rate| *rate > 0.0).map(|rate| left / rate);
-        (Some(1.0 - left / total), seconds_left)
+        Completion { done_ratio: Some(1.0 - left / total), seconds_left }
     }
 }

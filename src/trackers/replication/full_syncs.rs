@@ -153,29 +153,33 @@ impl FullSyncTracker {
         let readings = self.counters.entry(member.id).or_default();
         let step = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS);
         let Some((span, before)) = step.or_else(|| Some(Reading::before_start(restart?))) else { return };
-        let [all, refused, buffer_disconnections] = [
-            now.full_syncs.zip(before.full_syncs),
-            now.refused_partial_syncs.zip(before.refused_partial_syncs),
-            now.buffer_disconnections.zip(before.buffer_disconnections),
-        ]
-        .map(|pair| pair.map(|(now, before)| span.count(now, before)));
-        let mut count = all.unwrap_or(0);
-        let buffer_disconnections = buffer_disconnections.unwrap_or(0);
 
-        if let Some((last, refused)) = previous.filter(|last| last.polled_at == before.polled_at).zip(refused)
+        let growth = |now: Option<u64>, before: Option<u64>| Some(span.count(now?, before?));
+        let mut count = growth(now.full_syncs, before.full_syncs).unwrap_or(0);
+        let refused = growth(now.refused_partial_syncs, before.refused_partial_syncs);
+        let buffer_disconnections =
+            growth(now.buffer_disconnections, before.buffer_disconnections).unwrap_or(0);
+
+        if let Some(last) = previous
+            && last.polled_at == before.polled_at
+            && let Some(refused) = refused
             && count > refused
             && !view.followers(member.id).any(|replica| self.may_have_synced(view, last, replica))
         {
             count = refused;
         }
 
-        // After a longer silence, they need not be those of the last hour.
+        // After a longer silence of the node, the full syncs may be more than an hour old.
         if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
             let expected = self.count_expected(view, member, count);
-            let seen_at = view.polled_at;
-            let after = before.polled_at;
-            let shard = member.shard.clone();
-            self.full_syncs.push(FullSyncs { seen_at, after, shard, count, expected, buffer_disconnections });
+            self.full_syncs.push(FullSyncs {
+                seen_at: view.polled_at,
+                after: before.polled_at,
+                shard: member.shard.clone(),
+                count,
+                expected,
+                buffer_disconnections,
+            });
         }
     }
 

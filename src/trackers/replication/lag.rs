@@ -17,8 +17,15 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::{format_bytes, format_seconds};
 use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 
+/// The highest offset that a replica shows before its first sync: -1, 0 or 1, depending on the version.
+const MAX_UNSYNCED_OFFSET: u64 = 1;
+
 /// The lag of a replica, and the offset from which it was computed.
-type Measured = (ReplicationLag, OffsetSample);
+#[derive(Clone, Copy)]
+struct MeasuredLag {
+    lag: ReplicationLag,
+    applied: OffsetSample,
+}
 
 /// Offsets and clock offsets of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
@@ -45,18 +52,23 @@ impl ReplicationTracker {
             self.clocks.retain(|id, _| view.member(*id).is_some());
         }
         self.progress.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_primary()));
+        for series in self.offsets.values_mut() {
+            series.replica_offset = None;
+        }
+
         let mut lags = Vec::new();
         let mut details = Vec::new();
-        self.offsets.values_mut().for_each(|series| series.replica_offset = None);
         for member in &view.members {
             let measured = self.compute_lag(view, member);
-            if let Some((_, OffsetSample { offset, .. })) = measured.filter(|(lag, _)| !lag.is_older)
+            if let Some(MeasuredLag { lag, applied }) = measured
+                && !lag.is_older
                 && let Some(primary) = member.primary.and_then(|id| self.offsets.get_mut(&id))
             {
-                primary.replica_offset = Some(primary.replica_offset.unwrap_or(offset).min(offset));
+                let lowest = primary.replica_offset.unwrap_or(applied.offset).min(applied.offset);
+                primary.replica_offset = Some(lowest);
             }
 
-            lags.push(measured.map(|(lag, _)| lag));
+            lags.push(measured.map(|measured| measured.lag));
             details.push(self.follow_replica(view, member, measured));
         }
         (lags, details)
@@ -73,7 +85,7 @@ impl ReplicationTracker {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.rate()).collect()
     }
 
-    /// The same, without small changes.
+    /// The write rate of each member, by its index. It keeps its value while the measured rate changes little.
     pub(crate) fn settled_write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.settled_rate).collect()
     }
@@ -98,38 +110,48 @@ impl ReplicationTracker {
         &mut self,
         view: &ClusterView,
         replica: &Member,
-        measured: Option<Measured>,
+        measured: Option<MeasuredLag>,
     ) -> Option<LagDetails> {
         if is_link_down(view, replica) {
             self.progress.insert(replica.id, ReplicaProgress::after_link_loss());
             return None;
         }
-        let ((lag, applied), primary) = (measured?, self.offsets.get(&replica.primary?)?);
-        let of_primary = view.primary_of(replica)?.snapshot_with_info()?;
-        let position = Position::new(applied, lag.bytes, replica.snapshot_with_info(), of_primary);
-        Some(self.progress.entry(replica.id).or_default().update(position, lag.seconds, primary))
+
+        let MeasuredLag { lag, applied } = measured?;
+        let primary_offsets = self.offsets.get(&replica.primary?)?;
+        let primary_snapshot = view.primary_of(replica)?.snapshot_with_info()?;
+
+        let position = Position::new(applied, lag.bytes, replica.snapshot_with_info(), primary_snapshot);
+        let progress = self.progress.entry(replica.id).or_default();
+        Some(progress.update(position, lag.seconds, primary_offsets))
     }
 
-    fn compute_lag(&self, view: &ClusterView, member: &Member) -> Option<Measured> {
+    fn compute_lag(&self, view: &ClusterView, member: &Member) -> Option<MeasuredLag> {
         if member.role != Some(Role::Replica) || view.has_never_acknowledged(member) {
             return None;
         }
 
         let primary = view.member(member.primary?)?;
         let primary_replication = primary.replication()?;
-        let primary_offsets =
-            self.offsets.get(&primary.id).filter(|track| track.replid == primary_replication.replid)?;
-        let sample = match member.replication() {
-            Some(own) if !is_comparable(own, primary_replication)? => return None,
-            Some(_) => self.offsets.get(&member.id)?.last()?,
-            None => return self.last_known_lag(primary_replication, primary_offsets, member),
-        };
+        let primary_offsets = self.offsets.get(&primary.id)?;
+        if primary_offsets.replid != primary_replication.replid {
+            return None;
+        }
 
-        let primary_offset = primary_offsets.offset_at(sample.at)?;
-        let bytes = (primary_offset - sample.offset as f64).max(0.0) as u64;
-        let seconds = lag_seconds(primary_offsets, sample.offset, sample.at, bytes);
-        let is_older = primary_offsets.starts_after(sample.offset);
-        Some((ReplicationLag { bytes, seconds, is_older, source: LagSource::ReplicaOffset }, sample))
+        let Some(replication) = member.replication() else {
+            return self.last_known_lag(primary_replication, primary_offsets, member);
+        };
+        if !is_comparable(replication, primary_replication) {
+            return None;
+        }
+
+        let applied = self.offsets.get(&member.id)?.last()?;
+        let primary_offset = primary_offsets.offset_at(applied.at)?;
+        let bytes = (primary_offset - applied.offset as f64).max(0.0) as u64;
+        let seconds = lag_seconds(primary_offsets, applied.offset, applied.at, bytes);
+        let is_older = primary_offsets.starts_after(applied.offset);
+        let lag = ReplicationLag { bytes, seconds, is_older, source: LagSource::ReplicaOffset };
+        Some(MeasuredLag { lag, applied })
     }
 
     /// The lag of a replica that does not reply, from the highest offset that it is known to have reached.
@@ -138,7 +160,7 @@ impl ReplicationTracker {
         primary: &Replication,
         primary_offsets: &OffsetSeries,
         member: &Member,
-    ) -> Option<Measured> {
+    ) -> Option<MeasuredLag> {
         let same_history = self.offsets.get(&member.id).filter(|own| own.replid == primary.replid);
         let own = same_history.and_then(OffsetSeries::last);
         let announced = member.announced_address.as_ref()?;
@@ -151,7 +173,7 @@ impl ReplicationTracker {
         let seconds = lag_seconds(primary_offsets, offset, now.at, bytes);
         let is_older = primary_offsets.starts_after(offset);
         let lag = ReplicationLag { bytes, seconds, is_older, source: LagSource::LastKnownOffset };
-        Some((lag, OffsetSample { at: now.at, offset }))
+        Some(MeasuredLag { lag, applied: OffsetSample { at: now.at, offset } })
     }
 }
 
@@ -166,12 +188,19 @@ fn is_link_down(view: &ClusterView, replica: &Member) -> bool {
 }
 
 /// Whether the offsets of a replica and its primary can be compared. They cannot if the replication histories differ, nor
-/// during a full sync. A replica that has never synced shows -1, 0 or 1, depending on the version.
-fn is_comparable(replica: &Replication, primary: &Replication) -> Option<bool> {
-    let link = replica.link.as_ref()?;
-    let offset = replica.offset?;
+/// before or during a full sync.
+fn is_comparable(replica: &Replication, primary: &Replication) -> bool {
+    let Some(link) = &replica.link else { return false };
+    let Some(offset) = replica.offset else { return false };
+    if replica.replid != primary.replid {
+        return false;
+    }
+    if link.up {
+        return true;
+    }
+
     let is_syncing = link.sync_in_progress && link.sync_read_bytes > 0;
-    Some(replica.replid == primary.replid && (link.up || (!is_syncing && offset > 1)))
+    !is_syncing && offset > MAX_UNSYNCED_OFFSET
 }
 
 /// How far a replica is behind its primary.

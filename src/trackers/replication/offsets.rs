@@ -44,11 +44,13 @@ impl OffsetSeries {
             self.samples.remove(if is_needed { 2 } else { 0 });
         }
         self.samples.push_back(sample);
+
         let rate = self.rate();
-        if rate
-            .zip(self.settled_rate)
-            .is_none_or(|(rate, settled)| (rate - settled).abs() > SETTLED_TOLERANCE * rate)
-        {
+        let has_changed = match (rate, self.settled_rate) {
+            (Some(rate), Some(settled)) => (rate - settled).abs() > SETTLED_TOLERANCE * rate,
+            _ => true,
+        };
+        if has_changed {
             self.settled_rate = rate;
         }
     }

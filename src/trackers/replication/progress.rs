@@ -54,10 +54,14 @@ impl Position {
 
     fn measure_rates_since(&self, earlier: &Self) -> Option<StreamRates> {
         let seconds = self.at.seconds_since(earlier.at);
+        if seconds < MIN_SECONDS {
+            return None;
+        }
+
         let rate = |now: u64, before: u64| now.saturating_sub(before) as f64 / seconds;
         let (received, before) =
             self.received.zip(earlier.received).unwrap_or((self.applied, earlier.applied));
-        (seconds >= MIN_SECONDS).then(|| StreamRates {
+        Some(StreamRates {
             written: rate(self.written, earlier.written),
             received: rate(received, before),
             applied: rate(self.applied, earlier.applied),

@@ -71,21 +71,25 @@ impl RedirectTracker {
         min_rate: f64,
         now: MonotonicTime,
     ) -> Option<FailingRedirects> {
-        let [new_excess, excess] =
-            elsewhere.map_or([0.0; 2], |[new, all]| [step.moved - new, recent.moved - all]);
+        let new_excess = elsewhere.map_or(0.0, |[in_step, _]| step.moved - in_step);
+        let excess = elsewhere.map_or(0.0, |[_, in_recent]| recent.moved - in_recent);
         let is_excess = excess >= min_rate.max(MIN_EXCESS_SHARE * recent.moved);
         let moved = if is_excess { new_excess.max(0.0) } else { 0.0 };
 
         extend(&mut self.moved, moved, step.seconds, now);
-        if let Some(streak) = self.moved.as_mut().filter(|_| is_excess) {
+        if is_excess && let Some(streak) = &mut self.moved {
             streak.doubtful += (step.moved - moved) * step.seconds;
         }
 
         extend(&mut self.try_again, step.try_again, step.seconds, now);
-        let stalled = self.try_again.as_mut().filter(|_| has_idle_migration);
-        let stalled =
-            stalled.and_then(|streak| streak.report(TRYAGAIN, step.try_again, step.seconds, min_rate));
-        stalled.or_else(|| self.moved.as_mut()?.report(MOVED, moved, step.seconds, min_rate))
+        if has_idle_migration && let Some(streak) = &mut self.try_again {
+            let stalled = streak.report(TRYAGAIN, step.try_again, step.seconds, min_rate);
+            if stalled.is_some() {
+                return stalled;
+            }
+        }
+
+        self.moved.as_mut()?.report(MOVED, moved, step.seconds, min_rate)
     }
 }
 

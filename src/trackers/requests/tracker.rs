@@ -132,19 +132,24 @@ impl RequestTracker {
         // A redirect to an owner that does not reply cannot be followed up.
         let is_complete =
             view.owners().all(|owner| self.counters.get(&owner.id).is_some_and(|it| it.activity.is_some()));
-        let activities = self.counters.values().filter_map(|counters| counters.activity);
-        let handled =
-            activities.fold([0.0; 2], |sum, [step, recent]| [sum[0] + step.handled, sum[1] + recent.handled]);
+        let mut handled_in_step = 0.0;
+        let mut handled_recently = 0.0;
+        for [step, recent] in self.counters.values().filter_map(|counters| counters.activity) {
+            handled_in_step += step.handled;
+            handled_recently += recent.handled;
+        }
 
         for (id, counters) in &mut self.counters {
-            let Some(mut activity) = counters.activity else { continue };
+            let Some([mut step, mut recent]) = counters.activity else { continue };
             let copies = counters.requests.recent.as_ref().map_or(0.0, |rates| rates.redirected_copies);
-            activity.iter_mut().for_each(|activity| activity.moved -= copies);
-            let elsewhere = is_complete.then(|| [0, 1].map(|index| handled[index] - activity[index].handled));
+            step.moved -= copies;
+            recent.moved -= copies;
+            let elsewhere =
+                is_complete.then_some([handled_in_step - step.handled, handled_recently - recent.handled]);
 
             let is_idle = conditions.idle_migration_ends.contains(id);
             let redirects = counters.redirects.update(
-                activity,
+                [step, recent],
                 elsewhere,
                 is_idle,
                 limits.errors_per_second,

@@ -125,36 +125,35 @@ impl NodeNumbers {
     /// Returns the rises in the reply of this poll. `samples` is an empty buffer.
     fn add_reply(&mut self, member: &Member, now: MonotonicTime, samples: &mut Vec<Sample>) -> Vec<Rise> {
         let mut rises = Vec::new();
-        let snapshot = member.snapshot_with_info().filter(|_| !member.is_loading());
-        let Some((snapshot, reading)) = snapshot.zip(snapshot.and_then(Reading::from_snapshot)) else {
+        if member.is_loading() {
             return rises;
-        };
+        }
+        let Some(snapshot) = member.snapshot_with_info() else { return rises };
+        let Some(reading) = Reading::from_snapshot(snapshot) else { return rises };
 
         // A blocked server writes its reply long after the query.
         let at = snapshot.queried_at.plus(snapshot.response_time.unwrap_or_default());
-        if let Some((span, earlier)) = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS)
+        let step = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS);
+        if let Some((span, earlier)) = step
             && has_rates(span)
         {
             reading.measure_since(&earlier, span, samples);
             compare(&mut self.peaks, samples, now, &mut rises);
         }
 
-        if let Some(counts) = snapshot
-            .command_counts
-            .as_ref()
-            .filter(|_| snapshot.command_stats_at == Some(snapshot.queried_at))
-            && let imported = snapshot.count_imported_bytes()
-            && let Some((span, (earlier, imported_before))) =
-                self.command_readings.add(snapshot, at, (Arc::clone(counts), imported), Window::PREVIOUS)
+        if snapshot.command_stats_at != Some(snapshot.queried_at) {
+            return rises;
+        }
+        let Some(counts) = &snapshot.command_counts else { return rises };
+
+        let imported = snapshot.count_imported_bytes();
+        let step = self.command_readings.add(snapshot, at, (Arc::clone(counts), imported), Window::PREVIOUS);
+        if let Some((span, (earlier, imported_before))) = step
             && has_rates(span)
         {
-            measure_commands(
-                counts,
-                &earlier,
-                span,
-                !member.is_primary() || imported > imported_before,
-                samples,
-            );
+            let has_imported =
+                imported.is_some_and(|bytes| imported_before.is_none_or(|before| bytes > before));
+            measure_commands(counts, &earlier, span, !member.is_primary() || has_imported, samples);
             compare(&mut self.command_peaks, samples, now, &mut rises);
         }
         rises

@@ -135,8 +135,10 @@ impl GapTracker {
 
     fn add_time(&mut self, view: &ClusterView, last: &ClusterView, facts: &MemberFacts<'_>) {
         let elapsed = view.polled_at.duration_since(last.polled_at);
-        for OpenGap { gap, .. } in self.open.iter_mut().filter(|_| !view.is_blind()) {
-            gap.seconds += elapsed.as_secs_f64();
+        if !self.open.is_empty() && !view.is_blind() {
+            for OpenGap { gap, .. } in &mut self.open {
+                gap.seconds += elapsed.as_secs_f64();
+            }
         }
         if are_most_silent(view) {
             return;
@@ -147,24 +149,19 @@ impl GapTracker {
         let mut failing = vec![(None, GapReason::NoOwner, &unassigned)];
         let mut unknown = Vec::new();
         for (owner, signs) in view.members.iter().zip(facts.signs).filter(|(member, _)| member.owns_slots()) {
-            match signs.find_gap_reason().or(facts
-                .pauses
-                .ended
-                .contains(&owner.id)
-                .then_some(GapReason::WritesPaused))
-            {
+            match signs.find_gap_reason() {
                 Some(reason) => failing.push((Some(owner), reason, &owner.slots)),
+                None if facts.pauses.ended.contains(&owner.id) => {
+                    failing.push((Some(owner), GapReason::WritesPaused, &owner.slots));
+                }
                 None if !owner.is_up() => unknown.push(owner.id),
                 None => {}
             }
         }
 
         self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
-        if self
-            .record
-            .gaps
-            .first()
-            .is_some_and(|gap| view.polled_at.duration_since(gap.began_at) > MAX_GAP_AGE)
+        if let Some(oldest) = self.record.gaps.first()
+            && view.polled_at.duration_since(oldest.began_at) > MAX_GAP_AGE
         {
             Arc::make_mut(&mut self.record.gaps).remove(0);
         }
@@ -202,11 +199,22 @@ impl GapTracker {
             }
         }
 
+        self.add_brief_time(view, facts, &unassigned, elapsed);
+    }
+
+    /// Adds the `elapsed` time to the `brief_seconds` of each open gap whose owner replies and does not make its clients wait.
+    fn add_brief_time(
+        &mut self,
+        view: &ClusterView,
+        facts: &MemberFacts<'_>,
+        unassigned: &SlotSet,
+        elapsed: Duration,
+    ) {
         for OpenGap { gap, .. } in &mut self.open {
             let owner = gap.owner.as_ref().and_then(|label| view.member_by_label(label));
             let owner = owner.filter(|owner| owner.is_up() && gap.slots.is_subset(&owner.slots));
             let signs = owner.and_then(|owner| facts.signs.get(view.index_of(owner.id)?));
-            if signs.is_some_and(|signs| !signs.may_block_clients()) && gap.slots.is_disjoint(&unassigned) {
+            if signs.is_some_and(|signs| !signs.may_block_clients()) && gap.slots.is_disjoint(unassigned) {
                 gap.brief_seconds += elapsed.as_secs_f64();
             }
         }

@@ -15,8 +15,10 @@ const MIN_KEYS: f32 = 100.0;
 /// Share of the keys that must be lost, and the seconds within which that must happen.
 const MIN_SHARE: f32 = 0.25;
 const SECONDS: f64 = 120.0;
-/// The eviction is over when it has not taken this share of the keys for so many seconds.
-const END: (f32, f64) = (0.01, 9.7);
+/// Further share of the keys that an eviction must take to count as going on.
+const MIN_FURTHER_SHARE: f32 = 0.01;
+/// The eviction is over when it has not taken [`MIN_FURTHER_SHARE`] of the keys for so many seconds.
+const END_SECONDS: f64 = 9.7;
 /// Seconds for which a loss can explain a new decrease of the hit rate, and the share of the keys whose return ends that earlier.
 const RECENT_SECONDS: f64 = 600.0;
 const REFILLED: f32 = 0.9;
@@ -65,8 +67,11 @@ impl EvictionWatch {
         }
 
         self.measure_loss(primary, now);
-        let (loss, at) = self.recent.as_ref().filter(|_| self.is_ongoing)?;
-        if now.seconds_since(*at) < END.1 {
+        if !self.is_ongoing {
+            return None;
+        }
+        let (loss, at) = self.recent.as_ref()?;
+        if now.seconds_since(*at) < END_SECONDS {
             return None;
         }
 
@@ -97,7 +102,10 @@ impl EvictionWatch {
 
     fn measure_loss(&mut self, primary: Node<'_>, now: MonotonicTime) {
         let [before, during @ ..] = &self.samples[..] else { return };
-        let Some(last) = during.last().filter(|_| before.keys >= MIN_KEYS) else { return };
+        let Some(last) = during.last() else { return };
+        if before.keys < MIN_KEYS {
+            return;
+        }
 
         let evicted: f32 = during.iter().map(|sample| sample.evicted).sum();
         let share = evicted.min(before.keys - last.keys) / before.keys;
@@ -105,7 +113,8 @@ impl EvictionWatch {
             return;
         }
 
-        if !std::mem::replace(&mut self.is_ongoing, true) {
+        if !self.is_ongoing {
+            self.is_ongoing = true;
             let node = primary.member.id;
             let label = Arc::clone(&primary.member.label);
             let cause = EvictionCause::Unknown;
@@ -113,8 +122,9 @@ impl EvictionWatch {
         }
 
         let Some((loss, at)) = &mut self.recent else { return };
-        if share >= loss.share + END.0 {
-            (loss.share, *at) = (share, now);
+        if share >= loss.share + MIN_FURTHER_SHARE {
+            loss.share = share;
+            *at = now;
         }
         let memories = Vec::from_iter(during.iter().map(|sample| sample.memory));
         loss.cause = find_cause(&before.memory, &memories, loss.cause);
