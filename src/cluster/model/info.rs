@@ -160,10 +160,18 @@ fn parse_unsigned(text: &str) -> Option<u64> {
 
 /// Parses decimal digits; `None` without any, with another byte, or if the number is too large.
 pub fn parse_digits(digits: &[u8]) -> Option<u64> {
-    let add = |number: u64, digit: &u8| {
-        number.checked_mul(10)?.checked_add(digit.is_ascii_digit().then(|| u64::from(digit - b'0'))?)
-    };
-    digits.iter().try_fold(0, add).filter(|_| !digits.is_empty())
+    if digits.is_empty() {
+        return None;
+    }
+
+    let mut number = 0u64;
+    for digit in digits {
+        if !digit.is_ascii_digit() {
+            return None;
+        }
+        number = number.checked_mul(10)?.checked_add(u64::from(digit - b'0'))?;
+    }
+    Some(number)
 }
 
 /// Finds the value of `key` in `k=v,k=v`. Newer servers add keys.

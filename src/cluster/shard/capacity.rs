@@ -120,16 +120,14 @@ pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
 }
 
 fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
-    let [own, usual] = [replica, primary].map(|node| view.replying_node(node.id)?.count_connections());
-    let limit = own?.limit;
-    let usual = usual?;
-    (limit <= usual.in_use && limit < usual.limit).then(|| {
-        format!(
-            "{replica} accepts {}, and {primary} has {}.",
-            format_count(limit, "connection"),
-            usual.in_use
-        )
-    })
+    let limit = view.replying_node(replica.id)?.count_connections()?.limit;
+    let usual = view.replying_node(primary.id)?.count_connections()?;
+    if limit > usual.in_use || limit >= usual.limit {
+        return None;
+    }
+
+    let connections = format_count(limit, "connection");
+    Some(format!("{replica} accepts {connections}, and {primary} has {}.", usual.in_use))
 }
 
 fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
@@ -155,8 +153,13 @@ fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Me
 fn find_lack_of_replicas(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
     let wanted = replica.snapshot.as_ref()?.required_replicas()?;
     let linked = replicas_in_sync(view, primary).count();
-    (wanted > linked as u64 && Some(wanted) > primary.snapshot.as_ref()?.required_replicas()).then(|| {
-        let replicas = format_count(linked, "replica");
-        format!("{replica} has min-replicas-to-write {wanted}, so with {replicas} it would refuse writes.")
-    })
+    if wanted <= linked as u64 {
+        return None;
+    }
+    if primary.snapshot.as_ref()?.required_replicas().is_some_and(|usual| wanted <= usual) {
+        return None;
+    }
+
+    let replicas = format_count(linked, "replica");
+    Some(format!("{replica} has min-replicas-to-write {wanted}, so with {replicas} it would refuse writes."))
 }

@@ -155,20 +155,27 @@ fn stale_data_reason(view: &ClusterView, replica: &Member, link: &PrimaryLink) -
 
 /// Why a replica would not get the votes of a majority, if its bus links show that.
 pub fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Option<String> {
-    let lost = Some(&replica.cluster_nodes()?.disconnected_peers).filter(|lost| !lost.is_empty())?;
+    let lost = &replica.cluster_nodes()?.disconnected_peers;
+    if lost.is_empty() {
+        return None;
+    }
+
     // Its own primary has no vote when it has failed.
     let votes = Votes::from_all(view).without(|id| Some(id) == replica.primary);
     let linked = votes.count() - votes.count_among(lost);
+    if linked >= votes.count_needed() {
+        return None;
+    }
 
     // A voter that is down is a finding of its own.
     let mut lost_voters = lost.iter().filter(|id| votes.contains(**id)).filter_map(|id| view.member(*id));
-    (linked < votes.count_needed() && lost_voters.any(|peer| peer.is_up() && !peer.is_failed)).then(|| {
-        let voters = format_count_with(linked, "voting primary", "voting primaries");
-        format!(
-            "it has cluster bus links to {voters}, and needs {}",
-            format_count(votes.count_needed(), "vote")
-        )
-    })
+    if !lost_voters.any(|peer| peer.is_up() && !peer.is_failed) {
+        return None;
+    }
+
+    let voters = format_count_with(linked, "voting primary", "voting primaries");
+    let needed = format_count(votes.count_needed(), "vote");
+    Some(format!("it has cluster bus links to {voters}, and needs {needed}"))
 }
 
 /// Why a replica of a primary that is down is denied the votes of a majority; `None` if its epoch is not the reason.

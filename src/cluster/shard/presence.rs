@@ -61,7 +61,14 @@ impl ClusterView {
     }
 
     pub(super) fn is_outside(&self, member: &Member, group: Option<&[usize]>) -> bool {
-        let position = group.zip(self.index_of(member.id)).filter(|_| member.cluster_nodes().is_some());
-        member.is_failed || position.is_some_and(|(group, index)| group.binary_search(&index).is_err())
+        if member.is_failed {
+            return true;
+        }
+        if member.cluster_nodes().is_none() {
+            return false;
+        }
+
+        let Some(group) = group else { return false };
+        self.index_of(member.id).is_some_and(|index| group.binary_search(&index).is_err())
     }
 }

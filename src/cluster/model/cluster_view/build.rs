@@ -394,21 +394,31 @@ fn count_flags(view: &mut ClusterView) {
         .collect_vec();
     let replying_voters: usize = voters.iter().sum();
 
-    let mut counts = vec![(0u32, 0usize); view.members.len()];
+    let mut counts = vec![FlagCounts::default(); view.members.len()];
     for (index, member) in view.members.iter().enumerate() {
         for ((reported, row), voters) in view.list_rows(member.id).zip(&voters) {
             let Some(row) = row.filter(|row| row.is_flagged()) else { continue };
-            let is_own_table = usize::from(reported.reported_by.binary_search(&index).is_ok());
-            counts[index].0 += (reported.reported_by.len() - is_own_table) as u32;
+            // A node is no peer of itself.
+            let is_own_table = reported.reported_by.binary_search(&index).is_ok();
+            counts[index].flagging_peers += (reported.reported_by.len() - usize::from(is_own_table)) as u32;
             if row.failure_flag == FailureFlag::Fail {
-                counts[index].1 += voters - is_own_table.min(usize::from(is_voting[index]));
+                counts[index].fail_votes += voters - usize::from(is_own_table && is_voting[index]);
             }
         }
     }
 
     for (index, member) in view.members.iter_mut().enumerate() {
         let others = replying_voters - usize::from(is_voting[index] && member.cluster_nodes().is_some());
-        member.flagged_by = counts[index].0;
-        member.is_failed = counts[index].1 * 2 > others;
+        member.flagged_by = counts[index].flagging_peers;
+        member.is_failed = counts[index].fail_votes * 2 > others;
     }
+}
+
+/// How many other nodes flag one member.
+#[derive(Clone, Copy, Default)]
+struct FlagCounts {
+    /// The nodes that flag it PFAIL or FAIL.
+    flagging_peers: u32,
+    /// The voting primaries that flag it FAIL.
+    fail_votes: usize,
 }

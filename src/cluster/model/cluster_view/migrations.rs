@@ -112,13 +112,23 @@ impl ClusterView {
 /// The slots that a primary imports, and whose present owner it has missed, each with that owner. A node ignores what its peers
 /// report about a slot that it imports. So after a failover of the source, it lists the former primary as the owner, or none.
 pub fn find_hidden_owners<'a>(view: &'a ClusterView, target: &Member) -> Vec<(u16, &'a Member)> {
-    let Some(reply) = target.cluster_nodes().filter(|_| target.is_primary()) else { return Vec::new() };
+    if !target.is_primary() {
+        return Vec::new();
+    }
+    let Some(reply) = target.cluster_nodes() else { return Vec::new() };
+
     let mut hidden = Vec::new();
     for open in reply.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing) {
         let mut owners = view.owners().filter(|owner| owner.slots.contains(open.slot));
-        let (Some(owner), None) = (owners.next(), owners.next()) else { continue };
-        let row = target.row_of(owner.id).filter(|row| row.primary.is_none() && !row.is_flagged());
-        if owner.is_up() && row.is_some_and(|row| !row.slots.contains(open.slot)) {
+        let Some(owner) = owners.next() else { continue };
+        let is_contested = owners.next().is_some();
+        if is_contested || !owner.is_up() {
+            continue;
+        }
+
+        let Some(row) = target.row_of(owner.id) else { continue };
+        let is_healthy_primary = row.primary.is_none() && !row.is_flagged();
+        if is_healthy_primary && !row.slots.contains(open.slot) {
             hidden.push((open.slot, owner));
         }
     }

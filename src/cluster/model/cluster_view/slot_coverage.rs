@@ -62,20 +62,13 @@ impl Coverage {
             return Self::unknown();
         }
 
-        let mut coverage = Self::default();
-        let mut claimed = SlotSet::new();
-        for claim in view.members.iter().filter_map(Member::claimed_slots) {
-            if !claimed.is_disjoint(claim) {
-                coverage.conflicting = coverage.conflicting.union(&claimed.intersection(claim));
-            }
-            claimed.insert_all(claim);
-        }
+        let mut coverage = Self { conflicting: find_conflicting_slots(view), ..Self::default() };
         let unassigned_by_most = find_unassigned_by_most(view);
         for (owner, signs) in view.members.iter().zip(&view.signs).filter(|(member, _)| member.owns_slots()) {
             coverage.select_set(signs.outage).insert_all(&owner.slots.difference(&unassigned_by_most));
         }
 
-        // A slot with several owners counts for the first of their states.
+        // A slot with several owners is covered if one of them works. Otherwise it stays only in the first of these sets.
         let mut known = coverage.covered.clone();
         for slots in [
             &mut coverage.owner_loading,
@@ -103,6 +96,26 @@ impl Coverage {
     }
 }
 
+/// The slots that two or more primaries claim.
+fn find_conflicting_slots(view: &ClusterView) -> SlotSet {
+    let mut conflicting = SlotSet::new();
+    let mut claimed = SlotSet::new();
+    for claim in view.members.iter().filter_map(Member::claimed_slots) {
+        if !claimed.is_disjoint(claim) {
+            conflicting = conflicting.union(&claimed.intersection(claim));
+        }
+        claimed.insert_all(claim);
+    }
+    conflicting
+}
+
+/// Claimed slots that have no owner in one slot map.
+struct MissingSlots {
+    slots: SlotSet,
+    /// The number of nodes that report this slot map.
+    reports: usize,
+}
+
 /// Slots that have an owner, but not in most node tables: most nodes refuse their commands. Either the owner does not reply,
 /// and only few tables still have it, or it does and the others have forgotten it.
 fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
@@ -117,14 +130,17 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
     for tables in group_by(&view.node_tables, |reported| reported.table.slot_map_hash).values() {
         let assigned = SlotSet::union_of(tables[0].table.rows.iter().map(|row| &row.slots));
         let reports: usize = tables.iter().map(|reported| reported.reported_by.len()).sum();
-        unassigned.extend(claimed.difference(&assigned).non_empty().map(|slots| (slots, reports)));
+        if let Some(slots) = claimed.difference(&assigned).non_empty() {
+            unassigned.push(MissingSlots { slots, reports });
+        }
         all_reports += reports;
     }
 
     let mut by_most = SlotSet::new();
-    for slot in SlotSet::union_of(unassigned.iter().map(|(slots, _)| slots)).iter() {
-        let without = unassigned.iter().filter(|(slots, _)| slots.contains(slot));
-        if without.map(|(_, reports)| reports).sum::<usize>() * 2 > all_reports {
+    for slot in SlotSet::union_of(unassigned.iter().map(|missing| &missing.slots)).iter() {
+        let without_owner = unassigned.iter().filter(|missing| missing.slots.contains(slot));
+        let reports: usize = without_owner.map(|missing| missing.reports).sum();
+        if reports * 2 > all_reports {
             by_most.insert(slot);
         }
     }
