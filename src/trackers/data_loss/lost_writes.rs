@@ -159,7 +159,8 @@ impl WriteHistory {
     fn find_loss(&self, primary: &Member, now: MonotonicTime) -> Option<LostWrites> {
         let shared = self.find_last_shared_offset(Histories::from_replication(primary.replication()?))?;
         let index = self.marks.iter().position(|mark| mark.offset >= shared)?;
-        let (first, (offset, until)) = (self.marks[index], self.last);
+        let first = self.marks[index];
+        let (offset, until) = self.last;
         let loss = LostWrites {
             new_primary: primary.id,
             commands: self.marks.last()?.calls.writes - first.calls.writes,

@@ -185,9 +185,9 @@ impl ResourceHistory {
         let Some(usage) = self.measured else { return self.skip_sample() };
         self.used.add(Some(usage.used));
         if let UsageDetail::Memory { buffers, keys } = usage.detail {
-            let contents = self.contents.get_or_insert_default();
-            contents[0].add(Some(buffers));
-            contents[1].add(Some(keys));
+            let [buffer_series, key_series] = &mut **self.contents.get_or_insert_default();
+            buffer_series.add(Some(buffers));
+            key_series.add(Some(keys));
         }
     }
 
@@ -201,7 +201,12 @@ impl ResourceHistory {
         }
 
         // Other checks report a limit that is reached.
-        let trend = if usage.used < usage.limit { trend? } else { return None };
+        let is_below_limit = usage.used < usage.limit;
+        if !is_below_limit {
+            return None;
+        }
+
+        let trend = trend?;
         Some(Forecast {
             usage,
             trend: Some(trend),
@@ -211,13 +216,13 @@ impl ResourceHistory {
     }
 
     fn grows_by_buffers(&self, trend: &Trend) -> bool {
-        let growth = self.contents.as_ref().and_then(|contents| contents[0].growth_during(trend));
+        let growth = self.contents.as_deref().and_then(|[buffers, _]| buffers.growth_during(trend));
         growth.is_some_and(|growth| growth > trend.per_second / 2.0)
     }
 
     /// What explains at least half of the growth.
     fn find_cause(&self, usage: &Usage, trend: &Trend) -> &'static str {
-        let new_keys = self.contents.as_ref().and_then(|contents| contents[1].growth_during(trend));
+        let new_keys = self.contents.as_deref().and_then(|[_, keys]| keys.growth_during(trend));
         let half = trend.per_second / 2.0;
         match usage.detail {
             UsageDetail::None if usage.resource == Resource::MainThread => "more or slower commands",

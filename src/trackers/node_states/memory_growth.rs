@@ -26,7 +26,9 @@ pub struct Contents {
 impl Contents {
     /// `None` if the node does not report its memory or its keys.
     pub fn from_node(node: Node<'_>) -> Option<Self> {
-        let (used, (keys, expiring)) = (node.unsigned("used_memory")?, node.snapshot.count_keys()?);
+        let used = node.unsigned("used_memory")?;
+        let (keys, expiring) = node.snapshot.count_keys()?;
+
         let policy = node.maxmemory().and(node.text("maxmemory_policy"));
         let policy = policy.filter(|policy| Eviction::parse(policy) == Eviction::KeysWithTtl);
         let buffers = node.sum_buffers(&BufferKind::ALL).min(used);

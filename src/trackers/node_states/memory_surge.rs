@@ -14,11 +14,19 @@ const MAX_AGE: Duration = Duration::from_secs(3600);
 /// The share of the used memory that must be new.
 const NEW_SHARE: f64 = 0.25;
 
+/// The lowest `used_memory` in the previous and in the present [`PERIOD`], in bytes.
+#[derive(Clone, Copy, Debug)]
+struct LowestMemory {
+    previous: u64,
+    present: u64,
+    /// When the present period began.
+    since: MonotonicTime,
+}
+
 /// The recent `used_memory` of a primary.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MemorySurge {
-    /// The lowest bytes of the previous and of the present period, and when the present one began.
-    lowest: Option<([u64; 2], MonotonicTime)>,
+    lowest: Option<LowestMemory>,
     /// The bytes before the surge, and the first poll that showed it.
     pub(super) before: Option<(u64, MonotonicTime)>,
 }
@@ -31,16 +39,18 @@ impl MemorySurge {
             return;
         }
 
-        let (lowest, since) = match self.lowest {
-            Some(([previous, present], since)) if now < since.plus(PERIOD) => {
-                ([previous, present.min(used)], since)
+        let lowest = match self.lowest {
+            Some(known) if now < known.since.plus(PERIOD) => {
+                LowestMemory { present: known.present.min(used), ..known }
             }
-            Some(([_, present], since)) if now < since.plus(PERIOD * 2) => ([present, used], now),
-            _ => ([used; 2], now),
+            Some(known) if now < known.since.plus(PERIOD * 2) => {
+                LowestMemory { previous: known.present, present: used, since: now }
+            }
+            _ => LowestMemory { previous: used, present: used, since: now },
         };
-        self.lowest = Some((lowest, since));
+        self.lowest = Some(lowest);
 
-        let candidates = self.before.into_iter().chain([(lowest[0].min(lowest[1]), now)]);
+        let candidates = self.before.into_iter().chain([(lowest.previous.min(lowest.present), now)]);
         self.before = candidates
             .filter(|(bytes, at)| (*bytes as f64) < used as f64 * (1.0 - NEW_SHARE) && now < at.plus(MAX_AGE))
             .min();

@@ -188,7 +188,7 @@ fn is_link_down(view: &ClusterView, replica: &Member) -> bool {
 }
 
 /// Whether the offsets of a replica and its primary can be compared. They cannot if the replication histories differ, nor
-/// before or during a full sync.
+/// during a full sync, nor before the first sync.
 fn is_comparable(replica: &Replication, primary: &Replication) -> bool {
     let Some(link) = &replica.link else { return false };
     let Some(offset) = replica.offset else { return false };
