@@ -128,10 +128,12 @@ impl ReplyDecoder {
             b'-' => Reply::error(&String::from_utf8_lossy(rest)),
             b':' => Reply::Int(number?),
             _ if rest == b"-1" => Reply::Nil,
-            b'$' if length? > if self.reads_values { self.memory_limit } else { MAX_TEXT_BYTES } => {
-                return Err(DecodeError::TooLarge);
-            }
             b'$' => {
+                let max_length = if self.reads_values { self.memory_limit } else { MAX_TEXT_BYTES };
+                if length? > max_length {
+                    return Err(DecodeError::TooLarge);
+                }
+
                 if let Some((text, [b'\r', b'\n', more @ ..])) = input.split_at_checked(length?)
                     && !self.arrays.is_empty()
                 {
@@ -140,6 +142,7 @@ impl ReplyDecoder {
                     *input = more;
                     return Ok(Some(Reply::Bulk(text.to_vec())));
                 }
+
                 self.text = Some(BulkText::new(length?, self.arrays.is_empty() && !self.reads_values));
                 return Ok(None);
             }
