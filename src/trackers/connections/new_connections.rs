@@ -25,7 +25,7 @@ const MIN_SPANS: usize = 3;
 const MAX_SPANS: usize = 7;
 
 #[derive(Clone, Copy, Debug)]
-struct Sample {
+struct ConnectionSample {
     accepted: u64,
     rejected: u64,
     /// Connections that this exporter has opened, whether they were accepted or not.
@@ -34,11 +34,11 @@ struct Sample {
 
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
-struct Series {
+struct ConnectionSeries {
     /// The samples of the window for rejections.
-    recent: Readings<Sample>,
+    recent: Readings<ConnectionSample>,
     /// Samples of polls before which a connection was accepted.
-    growing: Readings<Sample>,
+    growing: Readings<ConnectionSample>,
     /// The rates of accepted connections between these samples, without those of exporters. Oldest first.
     usual_rates: VecDeque<f64>,
     /// The last poll before which any connection was accepted.
@@ -52,7 +52,7 @@ struct Series {
 /// The connection counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NewConnectionTracker {
-    nodes: BTreeMap<NodeId, Series>,
+    nodes: BTreeMap<NodeId, ConnectionSeries>,
 }
 
 impl NewConnectionTracker {
@@ -76,7 +76,7 @@ impl NewConnectionTracker {
     }
 }
 
-impl Sample {
+impl ConnectionSample {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         Some(Self {
             accepted: snapshot.unsigned("total_connections_received")?,
@@ -98,7 +98,7 @@ impl Sample {
     }
 }
 
-impl Series {
+impl ConnectionSeries {
     fn add(&mut self, snapshot: &NodeSnapshot) {
         if self.recent.follow(snapshot) == Continuity::Restarted {
             *self = Self::default();
@@ -111,7 +111,7 @@ impl Series {
             ..NewConnections::default()
         };
 
-        let Some(sample) = Sample::from_snapshot(snapshot) else { return };
+        let Some(sample) = ConnectionSample::from_snapshot(snapshot) else { return };
         let now = snapshot.queried_at;
         self.add_sample(snapshot, sample);
         if let Some((span, first)) =
@@ -126,7 +126,7 @@ impl Series {
             self.accepted_other_at.is_some_and(|at| now.seconds_since(at) < MIN_STANDSTILL);
     }
 
-    fn add_sample(&mut self, snapshot: &NodeSnapshot, sample: Sample) {
+    fn add_sample(&mut self, snapshot: &NodeSnapshot, sample: ConnectionSample) {
         let now = snapshot.queried_at;
         let window = Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL };
         let step = self.recent.add(snapshot, now, sample, window);

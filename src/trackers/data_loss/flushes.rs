@@ -25,7 +25,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::is_most_lost;
-use removed_keys::{Reading, Removal};
+use removed_keys::{KeyspaceReading, Removal};
 
 /// The counters of one command in INFO commandstats.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +57,7 @@ impl Calls {
 
 /// What the polls have shown since INFO commandstats of a node was last read.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Window {
+struct FlushWindow {
     /// The step from poll to poll that fits a flush best.
     removal: Option<Removal>,
     was_primary: bool,
@@ -71,10 +71,10 @@ struct Window {
 struct NodeState {
     #[serde(rename = "run_id", default, with = "as_run_id")]
     process: Process,
-    last: Reading,
+    last: KeyspaceReading,
     /// FLUSHALL and FLUSHDB, and when they were read.
     calls: Option<([Calls; 2], MonotonicTime)>,
-    window: Window,
+    window: FlushWindow,
     /// The last reading that showed a new flush.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     flushed_at: Option<MonotonicTime>,
@@ -114,7 +114,7 @@ impl FlushTracker {
     }
 
     fn update_node(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
-        let now = Reading::new(member, snapshot, view.polled_at);
+        let now = KeyspaceReading::new(member, snapshot, view.polled_at);
         let mut known = self.nodes.remove(&member.id);
         let is_same_process = match &mut known {
             Some(known) => known.process.follow(snapshot),
@@ -126,7 +126,7 @@ impl FlushTracker {
                 process: Process::from_snapshot(snapshot),
                 last: now,
                 calls: None,
-                window: Window::default(),
+                window: FlushWindow::default(),
                 flushed_at: None,
             },
         };
@@ -152,7 +152,7 @@ impl FlushTracker {
         member: &Member,
         ([flushall_before, flushdb_before], since): ([Calls; 2], MonotonicTime),
         [flushall, flushdb]: [Calls; 2],
-        window: &Window,
+        window: &FlushWindow,
         now: MonotonicTime,
     ) {
         if !window.was_primary {
@@ -220,7 +220,7 @@ fn is_undone(flush: &Flush, nodes: &BTreeMap<NodeId, NodeState>, view: &ClusterV
 }
 
 impl NodeState {
-    fn with_reading(mut self, now: Reading, view: &ClusterView) -> Self {
+    fn with_reading(mut self, now: KeyspaceReading, view: &ClusterView) -> Self {
         let before = &self.last;
         let window = &mut self.window;
         window.was_primary |= before.is_primary || now.is_primary;

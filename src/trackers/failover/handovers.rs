@@ -28,7 +28,7 @@ const FAIL_MESSAGES: [&str; 2] = ["cluster_stats_messages_fail_sent", "cluster_s
 
 /// The counters of a node at one reply.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct HandoverReading {
     at: MonotonicTime,
     requests: u64,
     fail_messages: u64,
@@ -37,7 +37,7 @@ struct Reading {
     calls: Option<u64>,
 }
 
-impl Reading {
+impl HandoverReading {
     /// The counters of a process when it started; `None` if it does not report its uptime.
     fn from_start(snapshot: &NodeSnapshot, now: MonotonicTime) -> Option<Self> {
         let at = now.minus(Duration::from_secs(snapshot.uptime_seconds()?));
@@ -48,11 +48,11 @@ impl Reading {
 /// What the counters of one process show about handovers.
 #[derive(Clone, Debug, Default)]
 struct NodeCounters {
-    readings: Readings<Reading>,
+    readings: Readings<HandoverReading>,
     /// The reading before the last one.
-    previous: Option<Reading>,
+    previous: Option<HandoverReading>,
     /// The last reading before its latest request; `None` if there was no request since the counters began.
-    before_request: Option<Reading>,
+    before_request: Option<HandoverReading>,
     /// The last poll that showed a new message about a failed node.
     failure_seen_at: Option<MonotonicTime>,
 }
@@ -67,13 +67,13 @@ impl NodeCounters {
         let before = match continuity {
             Continuity::Continued => self.readings.last().copied(),
             // A replica may take over before the first poll after its restart.
-            Continuity::Restarted => Reading::from_start(snapshot, at),
+            Continuity::Restarted => HandoverReading::from_start(snapshot, at),
             Continuity::Reset => None,
         };
 
         let earlier_calls =
             if continuity == Continuity::Reset { Some(0) } else { before.and_then(|it| it.calls) };
-        let now = Reading {
+        let now = HandoverReading {
             at,
             requests: cluster.count_handover_requests(),
             fail_messages: cluster.sum_lines(&FAIL_MESSAGES),

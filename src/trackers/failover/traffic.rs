@@ -20,7 +20,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::{Event, NodeChange, TopologyChange};
 use rce_cluster::model::time::MonotonicTime;
-use reading::{Rates, Reading};
+use reading::{Rates, TrafficReading};
 
 /// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.
 const MIN_COMMANDS: f64 = 20.0;
@@ -42,7 +42,7 @@ const MAX_AGE: f64 = 3600.0;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct NodeTraffic {
     #[serde(skip)]
-    readings: Readings<Reading>,
+    readings: Readings<TrafficReading>,
     latest: Rates,
     /// Commands per second of its shard while it is the primary, oldest first. A failover passes them on.
     commands: VecDeque<f64>,
@@ -83,7 +83,7 @@ struct WatchedFailover {
     other_commands: f64,
     /// The readings of the last window, of each node of the shard.
     #[serde(skip)]
-    readings: BTreeMap<NodeId, Readings<Reading>>,
+    readings: BTreeMap<NodeId, Readings<TrafficReading>>,
 }
 
 /// The traffic of all nodes, and the recent failovers.
@@ -189,7 +189,7 @@ impl TrafficTracker {
         for (member, requests) in view.members.iter().zip(requests) {
             let node = self.nodes.entry(member.id).or_default();
             let Some((snapshot, now)) =
-                member.snapshot_with_info().zip(Reading::from_member(member, requests))
+                member.snapshot_with_info().zip(TrafficReading::from_member(member, requests))
             else {
                 // The time of an outage is no usual traffic.
                 node.readings.clear();
@@ -289,7 +289,7 @@ impl WatchedFailover {
             let readings =
                 self.readings.entry(member.id).or_insert(earlier.remove(&member.id).unwrap_or_default());
             let requests = view.index_of(member.id).and_then(|index| requests.get(index));
-            let now = requests.and_then(|requests| Reading::from_member(member, requests));
+            let now = requests.and_then(|requests| TrafficReading::from_member(member, requests));
             let Some((snapshot, now)) = member.snapshot_with_info().zip(now) else { continue };
 
             if readings.last().is_some_and(|last| last.slots != now.slots) {

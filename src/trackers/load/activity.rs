@@ -31,14 +31,14 @@ const WAKE_UPS_PER_PING: f64 = 2.0;
 
 /// Counters of a server, or their growth per second.
 #[derive(Clone, Copy, Debug)]
-struct Activity {
+struct LoopCounters {
     /// Seconds in which its main thread worked.
     busy: f64,
     /// Cycles of its event loop; reads from clients where these are not counted.
     wake_ups: f64,
 }
 
-impl Activity {
+impl LoopCounters {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
         let number = |field| info.number(field).map(Number::as_f64);
@@ -52,7 +52,7 @@ impl Activity {
 /// The counters of a server at one reply, and how often this exporter had woken the server until then.
 #[derive(Clone, Copy, Debug)]
 struct ActivityReading {
-    server: Activity,
+    server: LoopCounters,
     own_connections: u64,
     own_pings: u64,
 }
@@ -70,7 +70,7 @@ pub(super) struct Delay {
 pub(super) struct ActivityTracker {
     readings: Readings<ActivityReading>,
     /// The growth per second in the last intervals without a delay, oldest first.
-    usual: VecDeque<Activity>,
+    usual: VecDeque<LoopCounters>,
 }
 
 impl ActivityTracker {
@@ -83,7 +83,7 @@ impl ActivityTracker {
         delay: Option<Delay>,
     ) -> Option<bool> {
         let now = ActivityReading {
-            server: Activity::from_snapshot(snapshot)?,
+            server: LoopCounters::from_snapshot(snapshot)?,
             own_connections: snapshot.exporter_connections,
             own_pings: snapshot.pings.sent,
         };
@@ -99,7 +99,7 @@ impl ActivityTracker {
         let Some(delay) = delay else {
             let connections = count_growth(now.own_connections, before.own_connections) as f64;
             let wake_ups = (wake_ups - connections * WAKE_UPS_PER_CONNECTION).max(0.0);
-            self.add_usual(Activity { busy, wake_ups }, span.seconds);
+            self.add_usual(LoopCounters { busy, wake_ups }, span.seconds);
             return None;
         };
 
@@ -108,14 +108,14 @@ impl ActivityTracker {
             let expected = self.count_timer_cycles(snapshot) * (span.seconds - delay.seconds / 2.0);
             return Some(all_wake_ups < expected);
         }
-        Some(self.is_stall(Activity { busy, wake_ups }, span.seconds, delay.seconds))
+        Some(self.is_stall(LoopCounters { busy, wake_ups }, span.seconds, delay.seconds))
     }
 
     /// Remembers the growth of the counters in an interval without a delay.
-    fn add_usual(&mut self, growth: Activity, seconds: f64) {
+    fn add_usual(&mut self, growth: LoopCounters, seconds: f64) {
         if seconds > 0.0 {
             self.usual
-                .push_back(Activity { busy: growth.busy / seconds, wake_ups: growth.wake_ups / seconds });
+                .push_back(LoopCounters { busy: growth.busy / seconds, wake_ups: growth.wake_ups / seconds });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
         }
     }
@@ -127,7 +127,7 @@ impl ActivityTracker {
     }
 
     /// Whether the `growth` of the counters within `seconds` shows that the server was blocked for `delay` seconds.
-    fn is_stall(&self, growth: Activity, seconds: f64, delay: f64) -> bool {
+    fn is_stall(&self, growth: LoopCounters, seconds: f64, delay: f64) -> bool {
         if self.usual.len() < MIN_USUAL {
             return false;
         }

@@ -20,7 +20,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// The counters that every poll reads.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Reading {
+pub(super) struct BusyReading {
     /// When the reply arrived. A busy server writes it long after the query was sent.
     pub(super) at: MonotonicTime,
     thread: Option<ThreadTime>,
@@ -28,7 +28,7 @@ pub(super) struct Reading {
     awaited_reads: u64,
 }
 
-impl Reading {
+impl BusyReading {
     /// `None` if the node has not replied.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
@@ -73,7 +73,7 @@ impl Reading {
 /// The counters of a poll that has also read INFO commandstats.
 #[derive(Clone, Debug)]
 pub(super) struct CommandReading {
-    pub(super) reading: Reading,
+    pub(super) reading: BusyReading,
     pub(super) counters: Counters,
     /// Seconds that the last fork took.
     pub(super) fork_seconds: f64,
@@ -134,7 +134,7 @@ pub(super) struct Calls<'a> {
 
 impl CommandReading {
     /// `None` unless this poll has read INFO commandstats.
-    pub(super) fn from_snapshot(snapshot: &NodeSnapshot, reading: Reading) -> Option<Self> {
+    pub(super) fn from_snapshot(snapshot: &NodeSnapshot, reading: BusyReading) -> Option<Self> {
         if snapshot.command_stats_at != Some(snapshot.queried_at) {
             return None;
         }

@@ -19,7 +19,7 @@ const DEFAULT_LENGTH: u64 = 128;
 
 /// What the slow log of a process has shown so far.
 #[derive(Clone, Copy, Debug, Default)]
-enum Position {
+enum LogPosition {
     #[default]
     NeverSeen,
     /// The log was empty, perhaps after a reset, so the id of its next entry is unknown.
@@ -58,7 +58,7 @@ struct DuePoll {
 /// The slow log of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlowLogTracker {
-    position: Position,
+    position: LogPosition,
     total: u64,
     /// Whether the log was requested and has not arrived. A poll reads only some logs of a large cluster.
     is_awaited: bool,
@@ -70,7 +70,7 @@ impl SlowLogTracker {
     pub(super) fn follow_restart(&mut self) {
         if self.last_due.is_some() {
             self.last_due = None;
-            self.position = Position::NextId(0);
+            self.position = LogPosition::NextId(0);
         }
     }
 
@@ -80,12 +80,12 @@ impl SlowLogTracker {
 
         let Some(next) = entries.first().map(|newest| newest.id.saturating_add(1)) else { return };
         let new = match self.position {
-            Position::NeverSeen => 0,
-            Position::NextId(known) => next.saturating_sub(known),
-            Position::Empty => self.last_due.map_or(0, |due| due.log_length).max(entries.len() as u64),
+            LogPosition::NeverSeen => 0,
+            LogPosition::NextId(known) => next.saturating_sub(known),
+            LogPosition::Empty => self.last_due.map_or(0, |due| due.log_length).max(entries.len() as u64),
         };
 
-        self.position = Position::NextId(next);
+        self.position = LogPosition::NextId(next);
         self.total = self.total.saturating_add(new);
     }
 
@@ -98,13 +98,14 @@ impl SlowLogTracker {
         load: &mut NodeLoad,
     ) {
         let Ok(length) = snapshot.slowlog_length else { return };
-        if length == 0 && matches!(self.position, Position::NeverSeen) {
+        if length == 0 && matches!(self.position, LogPosition::NeverSeen) {
             self.position =
-                if has_never_dropped_entries(snapshot) { Position::NextId(0) } else { Position::Empty };
+                if has_never_dropped_entries(snapshot) { LogPosition::NextId(0) } else { LogPosition::Empty };
         }
 
         let permission = find_node_permission(snapshot, load, *cluster_permission);
-        let is_counted = permission != Permission::Refused && !matches!(self.position, Position::NeverSeen);
+        let is_counted =
+            permission != Permission::Refused && !matches!(self.position, LogPosition::NeverSeen);
         load.slow_commands = is_counted.then_some(self.total);
         load.needs_slow_log |= self.is_awaited;
 

@@ -50,7 +50,7 @@ pub(super) struct Period<'a> {
 }
 
 /// Something that may have blocked the node.
-struct Work {
+struct BlockingWork {
     cause: StallCause,
     /// The time that this work has taken beyond its usual time. All of its time counts if each piece is a stall.
     seconds: f64,
@@ -60,7 +60,7 @@ struct Work {
     weight: f64,
 }
 
-impl Work {
+impl BlockingWork {
     fn new(cause: StallCause, seconds: f64, usual: f64, piece: Option<f64>) -> Self {
         let seconds = if piece.is_some() { seconds } else { (seconds - usual).max(0.0) };
         Self { cause, seconds, piece, weight: 1.0 }
@@ -135,7 +135,7 @@ impl Period<'_> {
             }
         }
 
-        if let Some(Work { cause, seconds, piece: Some(piece), .. }) = main {
+        if let Some(BlockingWork { cause, seconds, piece: Some(piece), .. }) = main {
             let remaining_pieces = ((seconds - explained) / piece).round();
             let fitting_pieces = (self.span.seconds / piece.max(SHORTEST_STALL)).ceil();
             let stall = FoundStall { cause: cause.clone(), seconds: *piece, latest_end: self.now.reading.at };
@@ -145,7 +145,7 @@ impl Period<'_> {
     }
 
     /// A stall begins before the PING that meets it, so the time that the server has `measured` is more exact, where it fits.
-    fn measure_stall(&self, wait: &Wait, work: &Work, measured: f64) -> f64 {
+    fn measure_stall(&self, wait: &Wait, work: &BlockingWork, measured: f64) -> f64 {
         let waited = wait.seconds();
         // Without an earlier measurement, the time can be that of many fast calls.
         let is_exact = work.piece.is_some() || self.calm.is_some();
@@ -157,7 +157,7 @@ impl Period<'_> {
         self.now.counters.growth_since(&self.last.counters, counter, self.span)
     }
 
-    fn list_work(&self, has_waited: bool) -> Vec<Work> {
+    fn list_work(&self, has_waited: bool) -> Vec<BlockingWork> {
         let mut all = Vec::new();
         for calls in self.now.list_calls_since(self.last, self.span) {
             let piece = match measure_piece(calls.seconds, calls.count, self.shortest) {
@@ -167,9 +167,14 @@ impl Period<'_> {
             if has_waited || piece.is_some() {
                 let calm = self.calm.and_then(|time| time.find_command(calls.name));
                 let usual = calm.map_or(0.0, |it| it.seconds_per_call() * calls.count);
-                let work = Work::new(StallCause::Command((**calls.name).into()), calls.seconds, usual, piece);
+                let work = BlockingWork::new(
+                    StallCause::Command((**calls.name).into()),
+                    calls.seconds,
+                    usual,
+                    piece,
+                );
                 let weight = if calls.name.is_script() { SCRIPT_WEIGHT } else { work.weight };
-                all.push(Work { weight, ..work });
+                all.push(BlockingWork { weight, ..work });
             }
         }
 
@@ -177,7 +182,10 @@ impl Period<'_> {
         let seconds = forks * self.now.fork_seconds;
         let piece = measure_piece(seconds, forks, self.shortest);
         if has_waited || piece.is_some() {
-            all.push(Work { weight: FORK_WEIGHT, ..Work::new(StallCause::Fork, seconds, 0.0, piece) });
+            all.push(BlockingWork {
+                weight: FORK_WEIGHT,
+                ..BlockingWork::new(StallCause::Fork, seconds, 0.0, piece)
+            });
         }
 
         let usual = self.calm.map_or(0.0, |time| time.share_of(Activity::Expiry) * self.span.seconds);
@@ -185,7 +193,7 @@ impl Period<'_> {
         // The search for expired keys takes some time, even if it finds only one.
         let piece = measure_piece(seconds, self.growth(Counter::ExpiredKeys), self.shortest_alone);
         if has_waited || piece.is_some() {
-            all.push(Work::new(StallCause::Expiry, seconds, usual, piece));
+            all.push(BlockingWork::new(StallCause::Expiry, seconds, usual, piece));
         }
         all
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::busy_time::{CommandReading, Reading};
+use super::busy_time::{BusyReading, CommandReading};
 use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
@@ -38,8 +38,8 @@ const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// One process of a node.
 #[derive(Clone, Debug, Default)]
-struct Process {
-    readings: Readings<Reading>,
+struct ProcessLoad {
+    readings: Readings<BusyReading>,
     command_readings: Readings<CommandReading>,
     /// The measurement that becomes the usual time use after [`USUAL_INTERVAL`], and its time.
     next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
@@ -58,7 +58,7 @@ struct Process {
 pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
     #[serde(skip)]
-    processes: BTreeMap<NodeId, Box<Process>>,
+    processes: BTreeMap<NodeId, Box<ProcessLoad>>,
     #[serde(skip)]
     slow_log_permission: Permission,
 }
@@ -136,7 +136,7 @@ impl LoadTracker {
     }
 }
 
-impl Process {
+impl ProcessLoad {
     /// Forgets what another process has done. Loading data keeps a thread busy by design, so that time is forgotten, too.
     fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
         let is_restarted = snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted;
@@ -175,7 +175,7 @@ impl Process {
         if snapshot.is_loading() {
             return Vec::new();
         }
-        let Some(reading) = Reading::from_snapshot(snapshot) else { return Vec::new() };
+        let Some(reading) = BusyReading::from_snapshot(snapshot) else { return Vec::new() };
 
         self.readings.add(snapshot, reading.at, reading, WINDOW);
         let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);

@@ -13,7 +13,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Queries in a row without a reply.
 #[derive(Clone, Copy, Debug)]
-struct Silence {
+struct MissedQueries {
     first: MonotonicTime,
     last: MonotonicTime,
     /// Whether no node replied in one of these polls.
@@ -27,7 +27,7 @@ pub(super) struct Waits {
     pub(super) decided: Vec<Wait>,
     /// The waits since the last reply. The counters in the next reply decide about them.
     new: Vec<Wait>,
-    silence: Option<Silence>,
+    silence: Option<MissedQueries>,
     activity: ActivityTracker,
 }
 
@@ -76,7 +76,7 @@ impl Waits {
 
     /// Notes a query that got no reply.
     fn extend_silence(&mut self, view: &ClusterView, at: MonotonicTime) {
-        let silence = self.silence.get_or_insert(Silence { first: at, last: at, was_blind: false });
+        let silence = self.silence.get_or_insert(MissedQueries { first: at, last: at, was_blind: false });
         silence.last = at;
         silence.was_blind = silence.was_blind || are_all_silent(view);
     }
@@ -121,7 +121,7 @@ impl Waits {
     }
 
     /// Whether further PINGs have shown what held up a late query, or when the silence before it ended.
-    fn is_query_measured(&self, snapshot: &NodeSnapshot, silence: Option<Silence>) -> bool {
+    fn is_query_measured(&self, snapshot: &NodeSnapshot, silence: Option<MissedQueries>) -> bool {
         match silence {
             Some(silence) => {
                 self.new.iter().any(|wait| wait.end >= silence.last && wait.scope.has_common_end())

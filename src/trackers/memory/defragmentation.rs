@@ -45,7 +45,7 @@ pub struct DefragmentationWork {
 
 /// What one reply to INFO shows about active defragmentation.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct DefragReading {
     gaps: u64,
     hits: u64,
     misses: u64,
@@ -56,7 +56,7 @@ struct Reading {
 /// The readings of the nodes that use active defragmentation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DefragmentationTracker {
-    nodes: BTreeMap<NodeId, Readings<Reading>>,
+    nodes: BTreeMap<NodeId, Readings<DefragReading>>,
 }
 
 impl DefragmentationTracker {
@@ -71,7 +71,7 @@ impl DefragmentationTracker {
                 continue;
             }
 
-            let reading = Reading {
+            let reading = DefragReading {
                 gaps: node.amount("allocator_frag_bytes"),
                 hits: node.amount("active_defrag_hits"),
                 misses: node.amount("active_defrag_misses"),
@@ -94,7 +94,7 @@ fn may_defragment(node: Node<'_>) -> bool {
     }
 }
 
-fn summarize(readings: &Readings<Reading>) -> Defragmentation {
+fn summarize(readings: &Readings<DefragReading>) -> Defragmentation {
     let steps = Vec::from_iter(readings.list_steps());
     let mut work = DefragmentationWork::default();
     let mut is_active = false;

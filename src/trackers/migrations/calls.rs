@@ -51,7 +51,7 @@ pub(super) struct Refusal {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Counts {
+struct MigrateCounts {
     commands: Option<Arc<CommandCounts>>,
     errors: ErrorCounts,
 }
@@ -59,8 +59,8 @@ struct Counts {
 /// The counts of two readings.
 struct Growth<'a> {
     span: Span,
-    now: &'a Counts,
-    before: &'a Counts,
+    now: &'a MigrateCounts,
+    before: &'a MigrateCounts,
 }
 
 /// The counters of one command in two readings.
@@ -82,7 +82,7 @@ impl CallGrowth {
 
 impl Growth<'_> {
     fn find_calls(&self, command: &str) -> CallGrowth {
-        let find = |counts: &Counts| counts.commands.as_ref()?.find(command);
+        let find = |counts: &MigrateCounts| counts.commands.as_ref()?.find(command);
         CallGrowth {
             span: self.span,
             now: find(self.now).unwrap_or_default(),
@@ -114,7 +114,7 @@ impl Growth<'_> {
 /// What the readings of one node have shown. The times are those of polls.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeCalls {
-    readings: Readings<Counts>,
+    readings: Readings<MigrateCounts>,
     /// When the node was queried for the counts of the last reading.
     queried_at: Option<MonotonicTime>,
     pub(super) read_at: Option<MonotonicTime>,
@@ -151,12 +151,15 @@ impl NodeCalls {
     }
 
     fn add_reading(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
-        let counts =
-            Counts { commands: snapshot.command_counts.clone(), errors: snapshot.error_counts.clone() };
+        let counts = MigrateCounts {
+            commands: snapshot.command_counts.clone(),
+            errors: snapshot.error_counts.clone(),
+        };
         let previous = self.readings.add(snapshot, now, counts.clone(), Window::PREVIOUS);
         let previous = previous.filter(|(_, before)| before.commands.is_some() == counts.commands.is_some());
         let after = if previous.is_some() { self.read_at } else { None };
-        let (span, before) = previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, Counts::default()));
+        let (span, before) =
+            previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, MigrateCounts::default()));
 
         self.queried_at = snapshot.command_stats_at;
         self.read_at = Some(now);

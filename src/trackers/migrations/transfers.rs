@@ -42,7 +42,7 @@ struct Completion {
 
 /// Keys and bytes that have moved until some time.
 #[derive(Clone, Copy, Debug)]
-struct Sample {
+struct TransferSample {
     at: MonotonicTime,
     keys: f64,
     bytes: f64,
@@ -57,7 +57,7 @@ struct RunningTransfer {
     /// Keys of each open slot when it was first counted.
     first_counts: BTreeMap<u16, u64>,
     /// Oldest first, at most [`RATE_WINDOW`].
-    samples: VecDeque<Sample>,
+    samples: VecDeque<TransferSample>,
     /// Bytes that atomic migrations had transferred before the first sample; `None` if the exporter did not see their start
     /// and cannot estimate it.
     earlier_bytes: Option<f64>,
@@ -264,7 +264,7 @@ impl TransferStep<'_> {
             is_atomic: false,
             moved_slots: 0,
             first_counts: BTreeMap::new(),
-            samples: VecDeque::from([Sample { at, keys: 0.0, bytes: 0.0 }]),
+            samples: VecDeque::from([TransferSample { at, keys: 0.0, bytes: 0.0 }]),
             earlier_bytes,
         }
     }
@@ -290,7 +290,7 @@ impl RunningTransfer {
             MovedData { keys, bytes: keys * key_size }
         };
 
-        self.samples.push_back(Sample {
+        self.samples.push_back(TransferSample {
             at: step.view.polled_at,
             keys: last.keys + moved.keys,
             bytes: last.bytes + moved.bytes,

@@ -24,19 +24,19 @@ pub(crate) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
     replicas: BTreeMap<NodeId, ReplicaState>,
     #[serde(skip)]
-    counters: BTreeMap<NodeId, Readings<Reading>>,
+    counters: BTreeMap<NodeId, Readings<SyncReading>>,
 }
 
 /// The counters of a node in one poll; `None` if it does not report one.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct SyncReading {
     polled_at: MonotonicTime,
     full_syncs: Option<u64>,
     refused_partial_syncs: Option<u64>,
     buffer_disconnections: Option<u64>,
 }
 
-impl Reading {
+impl SyncReading {
     /// The counters with which a new process began, and the time since the last reply before it. Its replicas may have synced before
     /// its first poll.
     fn before_start(restart: &Restart) -> (Span, Self) {
@@ -143,7 +143,7 @@ impl FullSyncTracker {
         restart: Option<&Restart>,
     ) {
         let Some(snapshot) = member.snapshot_with_info() else { return };
-        let now = Reading {
+        let now = SyncReading {
             polled_at: view.polled_at,
             full_syncs: snapshot.unsigned("sync_full"),
             refused_partial_syncs: snapshot.unsigned("sync_partial_err"),
@@ -152,7 +152,7 @@ impl FullSyncTracker {
 
         let readings = self.counters.entry(member.id).or_default();
         let step = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS);
-        let Some((span, before)) = step.or_else(|| Some(Reading::before_start(restart?))) else { return };
+        let Some((span, before)) = step.or_else(|| Some(SyncReading::before_start(restart?))) else { return };
 
         let growth = |now: Option<u64>, before: Option<u64>| Some(span.count(now?, before?));
         let mut count = growth(now.full_syncs, before.full_syncs).unwrap_or(0);

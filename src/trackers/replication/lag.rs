@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use super::facts::LagDetails;
 use super::offsets::{OffsetSample, OffsetSeries, lag_seconds};
-use super::progress::{Position, ReplicaProgress};
+use super::progress::{ReplicaPosition, ReplicaProgress};
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -121,7 +121,8 @@ impl ReplicationTracker {
         let primary_offsets = self.offsets.get(&replica.primary?)?;
         let primary_snapshot = view.primary_of(replica)?.snapshot_with_info()?;
 
-        let position = Position::new(applied, lag.bytes, replica.snapshot_with_info(), primary_snapshot);
+        let position =
+            ReplicaPosition::new(applied, lag.bytes, replica.snapshot_with_info(), primary_snapshot);
         let progress = self.progress.entry(replica.id).or_default();
         Some(progress.update(position, lag.seconds, primary_offsets))
     }

@@ -16,7 +16,7 @@ const KEEPS_UP_SECONDS: f64 = 1.0;
 
 /// Where a replica is in the replication stream in one poll.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Position {
+pub(super) struct ReplicaPosition {
     at: MonotonicTime,
     /// The earliest time at which the offsets can have been read. A busy exporter gets a reply long after that.
     earliest: MonotonicTime,
@@ -29,7 +29,7 @@ pub(super) struct Position {
     delayed_fsyncs: Option<u64>,
 }
 
-impl Position {
+impl ReplicaPosition {
     /// `reply` is `None` if the replica does not reply.
     pub(super) fn new(
         applied: OffsetSample,
@@ -76,7 +76,7 @@ pub(super) struct ReplicaProgress {
     /// The first poll that showed the link up.
     linked_at: MonotonicTime,
     /// Oldest first.
-    positions: VecDeque<Position>,
+    positions: VecDeque<ReplicaPosition>,
     /// The oldest offset of the primary that the replica has not reached. It is kept when the primary's series has dropped it.
     first_missing: Option<OffsetSample>,
     is_after_link_loss: bool,
@@ -89,7 +89,7 @@ impl ReplicaProgress {
     }
 
     /// Adds the position of a poll, at which the lag is `age` seconds old.
-    pub(super) fn update(&mut self, now: Position, age: f64, primary: &OffsetSeries) -> LagDetails {
+    pub(super) fn update(&mut self, now: ReplicaPosition, age: f64, primary: &OffsetSeries) -> LagDetails {
         self.follow_history(&now, primary);
         let previous = self.positions.back().copied();
         while self.positions.get(1).is_some_and(|second| now.at.seconds_since(second.at) >= WINDOW_SECONDS) {
@@ -128,7 +128,7 @@ impl ReplicaProgress {
     }
 
     /// Starts again after a failover, and after a restart of the replica between two polls.
-    fn follow_history(&mut self, now: &Position, primary: &OffsetSeries) {
+    fn follow_history(&mut self, now: &ReplicaPosition, primary: &OffsetSeries) {
         if let Some(last) = self.positions.back()
             && (self.replid != primary.replid || now.applied < last.applied)
         {

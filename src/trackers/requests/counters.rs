@@ -6,11 +6,11 @@ use super::attribution::measure_requests;
 use super::baseline::Baseline;
 use super::copied_keys::remove_lookups_of_copies;
 use super::facts::{CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, divide};
-use super::failing_redirects::{Activity, RedirectTracker};
+use super::failing_redirects::{RedirectRates, RedirectTracker};
 use super::ignored_commands::remove_ignored_errors;
 use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;
-use super::reading::{Processed, Reading};
+use super::reading::{Processed, RequestReading};
 use crate::counters::{Continuity, Readings, Span, Window};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::error_codes::WRONGPASS;
@@ -26,11 +26,11 @@ const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
 #[derive(Clone, Debug, Default)]
 pub(super) struct Counters {
     /// Those with counts by command, if the node reports them.
-    readings: Readings<Reading>,
+    readings: Readings<RequestReading>,
     /// The successful requests up to the last of them.
     counted: f64,
     /// The readings before a handover, and the successful requests per second then, until the next counts by command.
-    before_handover: Option<(Readings<Reading>, f64)>,
+    before_handover: Option<(Readings<RequestReading>, f64)>,
     has_missed_poll: bool,
     /// Those of every reply.
     processed: Readings<Processed>,
@@ -39,7 +39,7 @@ pub(super) struct Counters {
     /// The successful commands since the previous reply; `None` if this poll does not show them.
     pub(super) step: Option<Step>,
     /// What the node has done since the previous reply, and in the last seconds; `None` without a reply now.
-    pub(super) activity: Option<[Activity; 2]>,
+    pub(super) activity: Option<[RedirectRates; 2]>,
     pub(super) redirects: RedirectTracker,
     pub(super) requests: NodeRequests,
 }
@@ -49,7 +49,7 @@ impl Counters {
     pub(super) fn add_reply(
         &mut self,
         snapshot: &NodeSnapshot,
-        reading: &Reading,
+        reading: &RequestReading,
         baseline: &Baseline,
         limits: &Limits,
     ) {
@@ -108,7 +108,7 @@ impl Counters {
     }
 
     /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
-    fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &Reading) {
+    fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &RequestReading) {
         let continuity = self.readings.follow(snapshot);
         let has_other_role = self
             .readings
@@ -138,7 +138,12 @@ impl Counters {
 
     /// Counts the requests across a change of the role, as if the node had kept its role. Both nodes run each write of their shard,
     /// so the former primary counts all writes of that time, and each node counts its own reads.
-    fn count_since_handover(&mut self, snapshot: &NodeSnapshot, reading: &Reading, baseline: &Baseline) {
+    fn count_since_handover(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        reading: &RequestReading,
+        baseline: &Baseline,
+    ) {
         let Some((readings, rate)) = &self.before_handover else { return };
         let Some((span, last)) = readings.since_last(snapshot.queried_at) else { return };
         let mut now = reading.clone();
@@ -158,7 +163,7 @@ impl Counters {
     }
 
     /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.
-    fn estimate_total(&mut self, reading: &Reading, at: MonotonicTime) {
+    fn estimate_total(&mut self, reading: &RequestReading, at: MonotonicTime) {
         let (Some((span, last)), Some(recent)) = (self.readings.since_last(at), &self.requests.recent) else {
             return;
         };
@@ -172,7 +177,7 @@ impl Counters {
     fn add_reading(
         &mut self,
         snapshot: &NodeSnapshot,
-        reading: &Reading,
+        reading: &RequestReading,
         baseline: &Baseline,
         limits: &Limits,
     ) {

@@ -24,7 +24,7 @@ const MIN_EXCESS_SHARE: f64 = 0.1;
 
 /// What a node did per second within some seconds.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Activity {
+pub(super) struct RedirectRates {
     pub(super) seconds: f64,
     /// The commands that it ran, or refused with an error that is no redirect.
     pub(super) handled: f64,
@@ -65,7 +65,7 @@ impl RedirectTracker {
     /// other nodes have handled in these two times; `None` if that is not known. A failure needs `min_rate` replies per second.
     pub(super) fn update(
         &mut self,
-        [step, recent]: [Activity; 2],
+        [step, recent]: [RedirectRates; 2],
         elsewhere: Option<[f64; 2]>,
         has_idle_migration: bool,
         min_rate: f64,

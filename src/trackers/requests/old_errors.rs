@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::attribution::measure_requests;
 use super::baseline::MAX_COMMANDS;
 use super::facts::{CommandRates, RequestRates, divide};
-use super::reading::Reading;
+use super::reading::RequestReading;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::CommandName;
@@ -56,7 +56,7 @@ struct Lifetime {
 }
 
 impl Lifetimes {
-    pub(super) fn add(&mut self, reading: &Reading) {
+    pub(super) fn add(&mut self, reading: &RequestReading) {
         for command in measure_requests(&reading.measure_lifetime(), &BTreeMap::new()).commands {
             let share =
                 if command.failed_calls >= MIN_FAILED_CALLS_OF_NODE { find_share(&command) } else { 0.0 };
@@ -102,7 +102,7 @@ impl OldErrors {
     }
 
     /// Whether a reading is the first one with counts by command from a node of the first poll.
-    pub(super) fn take_unread(&mut self, id: NodeId, reading: &Reading) -> bool {
+    pub(super) fn take_unread(&mut self, id: NodeId, reading: &RequestReading) -> bool {
         reading.has_commands() && self.unread.as_mut().is_some_and(|unread| unread.remove(&id))
     }
 

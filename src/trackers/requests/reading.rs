@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::facts::divide;
-use super::failing_redirects::Activity;
+use super::failing_redirects::RedirectRates;
 use crate::counters::{Span, count_growth};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_view::Member;
@@ -45,7 +45,7 @@ pub(super) struct Processed {
 
 /// The counters in one reply.
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct RequestReading {
     pub(super) processed: Processed,
     /// `None` if the node does not report its commands, or not how many of them failed.
     commands: Option<Arc<CommandCounts>>,
@@ -131,10 +131,10 @@ impl Processed {
     }
 
     /// What the node has done per second since an earlier reply. `others` is its usual rate of commands that are no requests.
-    pub(super) fn measure_activity_since(self, earlier: Self, span: Span, others: f64) -> Activity {
+    pub(super) fn measure_activity_since(self, earlier: Self, span: Span, others: f64) -> RedirectRates {
         let pings_of_pair = self.count_own_pings_since(earlier).min(others * span.seconds);
         let rate = |now, before| divide(span.count(now, before) as f64, span.seconds);
-        Activity {
+        RedirectRates {
             seconds: span.seconds,
             handled: divide(
                 (self.estimate_requests_since(earlier, span) - pings_of_pair).max(0.0),
@@ -154,7 +154,7 @@ impl Processed {
     }
 }
 
-impl Reading {
+impl RequestReading {
     /// `None` if the node has not replied. `libraries` is the most function libraries that a primary has.
     pub(super) fn from_member(member: &Member, libraries: u64) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;

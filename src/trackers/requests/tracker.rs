@@ -15,7 +15,7 @@ use super::facts::{NodeRequests, divide};
 use super::node_rates::OutsideFacts;
 use super::old_errors::{Lifetimes, OldErrors};
 use super::rate_before_fault::{Onset, RateBeforeFault, RecentRequests};
-use super::reading::Reading;
+use super::reading::RequestReading;
 use super::role_history::RoleHistory;
 use super::write_pauses::facts::WritePauses;
 use rce_cluster::model::check_limits::Limits;
@@ -208,7 +208,7 @@ impl RequestTracker {
             let role = self.roles.entry(member.id).or_default();
             counters.start_poll();
 
-            let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
+            let reply = member.snapshot.as_deref().zip(RequestReading::from_member(member, libraries));
             replied.push(reply.is_some());
             let Some((snapshot, reading)) = reply else { continue };
             let was_unread = self.old_errors.take_unread(member.id, &reading);

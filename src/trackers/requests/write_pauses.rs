@@ -43,7 +43,7 @@ const PLANNED_TIME: Duration = Duration::from_secs(15);
 
 /// What one poll shows of an owner.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct PauseReading {
     at: MonotonicTime,
     /// Clients that are blocked without a timeout.
     blocked: u64,
@@ -54,7 +54,7 @@ struct Reading {
     pause_calls: u64,
 }
 
-impl Reading {
+impl PauseReading {
     /// `None` if the server reports its pauses, lacks a field, or is shutting down.
     fn from_member(owner: &Member, at: MonotonicTime) -> Option<Self> {
         let snapshot = owner.snapshot_with_info()?;
@@ -85,11 +85,11 @@ struct Pause {
 
 #[derive(Clone, Debug, Default)]
 struct OwnerState {
-    readings: Readings<Reading>,
+    readings: Readings<PauseReading>,
     /// The list that was read since then.
     new_list: Option<Result<BlockedClients, ListFailure>>,
     /// The poll of the last list without a pause, with the blocked clients that it explained.
-    healthy_list: Option<Reading>,
+    healthy_list: Option<PauseReading>,
     lists_in_a_row: u32,
     /// The most blocked clients that such a list explained lately, and when.
     usual: Option<(u64, MonotonicTime)>,
@@ -125,7 +125,7 @@ impl PauseTracker {
                 self.owners.extend(known.remove_entry(&owner.id));
                 continue;
             };
-            let Some(now) = Reading::from_member(owner, view.polled_at) else { continue };
+            let Some(now) = PauseReading::from_member(owner, view.polled_at) else { continue };
 
             let mut state = known.remove(&owner.id).unwrap_or_default();
             if state.readings.follow(snapshot) == Continuity::Restarted {
@@ -141,7 +141,13 @@ impl PauseTracker {
 
 impl OwnerState {
     /// `step` has the previous reading.
-    fn update(&mut self, id: NodeId, now: Reading, step: Option<(Span, Reading)>, pauses: &mut WritePauses) {
+    fn update(
+        &mut self,
+        id: NodeId,
+        now: PauseReading,
+        step: Option<(Span, PauseReading)>,
+        pauses: &mut WritePauses,
+    ) {
         let before = step.map(|(_, before)| before);
         let new_handovers = step.and_then(|(span, before)| span.growth(now.handovers, before.handovers));
         if now.is_migrating || new_handovers.is_some_and(|count| count > 0) {
@@ -179,7 +185,7 @@ impl OwnerState {
     }
 
     /// Uses the list that was read after the poll `before`, if there is one.
-    fn apply_list(&mut self, before: Reading) {
+    fn apply_list(&mut self, before: PauseReading) {
         let in_a_row = std::mem::take(&mut self.lists_in_a_row) + 1;
         let Some(list) = self.new_list.take() else { return };
         self.failure = list.err().map(|failure| (failure, before.at));
@@ -194,7 +200,7 @@ impl OwnerState {
         // A client that is missing in the list may have timed out in a pause.
         let blocked =
             if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
-        self.healthy_list = Some(Reading { blocked, ..before });
+        self.healthy_list = Some(PauseReading { blocked, ..before });
         self.lists_in_a_row = in_a_row;
         if blocked >= self.count_usual() {
             self.usual = Some((blocked, before.at));
@@ -202,7 +208,13 @@ impl OwnerState {
     }
 
     /// Decides whether the pause goes on, and reports it.
-    fn update_pause(&mut self, id: NodeId, before: Reading, now: Reading, pauses: &mut WritePauses) {
+    fn update_pause(
+        &mut self,
+        id: NodeId,
+        before: PauseReading,
+        now: PauseReading,
+        pauses: &mut WritePauses,
+    ) {
         let Some(pause) = self.pause else { return };
         let was_listed = pause.seen_at == before.at;
         let has_more_clients = now.blocked > pause.clients.waiting;
@@ -245,7 +257,7 @@ impl OwnerState {
         retry_at.is_none_or(|at| now >= at)
     }
 
-    fn has_unexplained_clients(&self, now: Reading, has_stopped: bool) -> bool {
+    fn has_unexplained_clients(&self, now: PauseReading, has_stopped: bool) -> bool {
         // Paused clients may have taken the place of workers. On an idle node, nothing has changed since the last list.
         let is_outdated = self.healthy_list.is_none_or(|listed| {
             (now.blocked > listed.blocked || now.changes != listed.changes)

@@ -27,7 +27,7 @@ pub(super) struct Sample {
 
 /// The fields and the errors in one reply.
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct SignalReading {
     fields: [u64; FIELDS.len()],
     errors: ErrorCounts,
     /// The exporter's refused logins and denied commands so far, and its failed commands in this poll.
@@ -35,7 +35,7 @@ pub(super) struct Reading {
     own_failures: u64,
 }
 
-impl Reading {
+impl SignalReading {
     /// `None` unless the node has replied to INFO and CLUSTER INFO.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = &**snapshot.info.as_ref().ok()?;

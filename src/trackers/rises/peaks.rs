@@ -18,7 +18,7 @@ const MIN_AGE_RATIO: f64 = 2.0 / 3.0;
 const MAX_SERIES: usize = 1000;
 
 #[derive(Clone, Debug)]
-struct Series {
+struct PeakSeries {
     signal: Signal,
     /// By period, newest first.
     peaks: [f32; PERIODS],
@@ -27,7 +27,7 @@ struct Series {
 /// The numbers that were not 0 in one of the periods.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Peaks {
-    series: Vec<Series>,
+    series: Vec<PeakSeries>,
     /// The start of each period, newest first.
     starts: VecDeque<MonotonicTime>,
     /// The newest of the periods that count as earlier; `None` during the first one.
@@ -70,7 +70,7 @@ impl Peaks {
             Some(position) => position,
             None if self.series.len() == MAX_SERIES => return None,
             None => {
-                self.series.insert(self.next, Series { signal: signal.clone(), peaks: [0.0; PERIODS] });
+                self.series.insert(self.next, PeakSeries { signal: signal.clone(), peaks: [0.0; PERIODS] });
                 self.next
             }
         };

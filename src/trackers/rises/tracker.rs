@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::measure::{Reading, Sample, measure_commands};
+use super::measure::{Sample, SignalReading, measure_commands};
 use super::peaks::Peaks;
 use super::signals::Signal;
 use crate::counters::{Continuity, Readings, Span, Window};
@@ -43,7 +43,7 @@ impl Rise {
 #[derive(Clone, Debug, Default)]
 struct NodeNumbers {
     is_primary: Option<bool>,
-    readings: Readings<Reading>,
+    readings: Readings<SignalReading>,
     /// Not every poll reads the commands, so they have their own periods. Each reading has the imported bytes, too.
     command_readings: Readings<(Arc<CommandCounts>, Option<u64>)>,
     peaks: Peaks,
@@ -129,7 +129,7 @@ impl NodeNumbers {
             return rises;
         }
         let Some(snapshot) = member.snapshot_with_info() else { return rises };
-        let Some(reading) = Reading::from_snapshot(snapshot) else { return rises };
+        let Some(reading) = SignalReading::from_snapshot(snapshot) else { return rises };
 
         // A blocked server writes its reply long after the query.
         let at = snapshot.queried_at.plus(snapshot.response_time.unwrap_or_default());

@@ -38,7 +38,7 @@ fn add_up<'a>(databases: impl Iterator<Item = &'a (u32, Keys)>) -> Keys {
 
 /// What one poll shows of a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Reading {
+pub(super) struct KeyspaceReading {
     at: MonotonicTime,
     /// By the number of the database.
     databases: Vec<(u32, Keys)>,
@@ -53,7 +53,7 @@ pub(super) struct Reading {
     pub(super) commands: u64,
 }
 
-impl Reading {
+impl KeyspaceReading {
     pub(super) fn new(member: &Member, snapshot: &NodeSnapshot, at: MonotonicTime) -> Self {
         let databases = snapshot.databases.iter().map(|database| {
             let lasting = database.keys.saturating_sub(database.expiring_keys);
@@ -105,7 +105,7 @@ pub(super) struct Removal {
 }
 
 impl Removal {
-    pub(super) fn new(before: &Reading, now: &Reading) -> Self {
+    pub(super) fn new(before: &KeyspaceReading, now: &KeyspaceReading) -> Self {
         let keys = add_up(before.databases.iter());
         let left = add_up(now.databases.iter()).all;
         let is_emptied = |(number, keys): &&(u32, Keys)| is_most_lost(keys.all, now.count_keys_in(*number));

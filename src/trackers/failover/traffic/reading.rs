@@ -10,7 +10,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// The counters of a node.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Reading {
+pub(super) struct TrafficReading {
     pub(super) at: MonotonicTime,
     /// Requests of applications that succeeded; `None` on a replica.
     successful: Option<u64>,
@@ -35,7 +35,7 @@ pub(super) struct Rates {
     pub(super) published: f64,
 }
 
-impl Reading {
+impl TrafficReading {
     pub(super) fn from_member(member: &Member, requests: &NodeRequests) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let hits = snapshot.unsigned("keyspace_hits").unwrap_or(0);

@@ -25,7 +25,7 @@ const REFILLED: f32 = 0.9;
 
 /// The primary in one poll.
 #[derive(Clone, Copy, Debug)]
-struct Sample {
+struct EvictionSample {
     at: MonotonicTime,
     keys: f32,
     /// By how much evictions have lowered the number of keys since the previous sample.
@@ -38,7 +38,7 @@ struct Sample {
 pub(super) struct EvictionWatch {
     /// The polls since the one with most keys, oldest first.
     #[serde(skip)]
-    samples: Vec<Sample>,
+    samples: Vec<EvictionSample>,
     /// Whether the keys of `recent` are still being evicted.
     #[serde(skip)]
     is_ongoing: bool,
@@ -57,7 +57,7 @@ impl EvictionWatch {
         let keys = primary.member.keys().unwrap_or(0) as f32;
         // A cache that evicts all the time can also lose keys to a flush or to a reshard.
         let evicted = self.samples.last().map_or(0.0, |last| (last.keys - keys).clamp(0.0, evicted));
-        self.samples.push(Sample { at: now, keys, evicted, memory: Memory::from_node(primary) });
+        self.samples.push(EvictionSample { at: now, keys, evicted, memory: Memory::from_node(primary) });
 
         if !self.is_ongoing {
             self.drop_samples_before_fall(now);

@@ -15,7 +15,7 @@ const MIN_GAP: f64 = 2.0;
 
 /// Polls in a row that an owner has missed.
 #[derive(Clone, Copy, Debug)]
-struct Silence {
+struct MissedPolls {
     since: MonotonicTime,
     /// The time that they stand for, without that of blind polls.
     seconds: f64,
@@ -23,7 +23,7 @@ struct Silence {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnerStalls {
-    silent: BTreeMap<NodeId, Silence>,
+    silent: BTreeMap<NodeId, MissedPolls>,
     /// The slow log also has stalls from before this time.
     watching_since: Option<MonotonicTime>,
 }
@@ -45,9 +45,9 @@ impl OwnerStalls {
         for (owner, load) in view.members.iter().zip(loads).filter(|(member, _)| member.owns_slots()) {
             let silence = earlier.get(&owner.id).copied();
             if owner.info().is_none() {
-                let Silence { since, seconds } =
-                    silence.unwrap_or(Silence { since: view.polled_at, seconds: 0.0 });
-                self.silent.insert(owner.id, Silence { since, seconds: seconds + elapsed });
+                let MissedPolls { since, seconds } =
+                    silence.unwrap_or(MissedPolls { since: view.polled_at, seconds: 0.0 });
+                self.silent.insert(owner.id, MissedPolls { since, seconds: seconds + elapsed });
                 continue;
             }
 
