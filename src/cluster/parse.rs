@@ -67,7 +67,8 @@ pub fn parse_replies_with_cause(
     cache: &mut ParseCache,
     previous: Option<&NodeSnapshot>,
 ) -> NodeSnapshot {
-    let (target, mut parser) = (&replies.target, Parser { replies, malformed: Vec::new() });
+    let target = &replies.target;
+    let mut parser = Parser { replies, malformed: Vec::new() };
     let info = parser.parse(CommandId::Info, |reply| {
         info::parse_info(reply, |text| cache.info_layouts.parse_info(target, text))
     });
@@ -78,6 +79,7 @@ pub fn parse_replies_with_cause(
             cache.setting_layouts.parse_info(target, text)
         })
     });
+
     let counts = replies.slot_key_counts.iter();
     let mut snapshot = NodeSnapshot {
         target: replies.target.clone(),
@@ -133,13 +135,15 @@ pub fn parse_replies_with_cause(
         denied_commands: list_denied_commands(replies),
         info,
     };
+
     if let Some(previous) = previous {
         add_previous_results(&mut snapshot, previous);
     }
     if let Some(ClassifiedError { error, cause }) =
         find_query_error(replies, error_cause, &snapshot, previous)
     {
-        (snapshot.query_result, snapshot.error_cause) = (Err(error), Some(cause));
+        snapshot.query_result = Err(error);
+        snapshot.error_cause = Some(cause);
     }
     snapshot
 }
@@ -158,7 +162,9 @@ pub fn add_growing_replies(
         ..first.clone()
     };
     let are_reused = [reuse_table(&mut snapshot, first), reuse(&mut snapshot.bus_links, &first.bus_links)];
-    let (executed, denied) = (parser.list_executed_commands(), list_denied_commands(replies));
+
+    let executed = parser.list_executed_commands();
+    let denied = list_denied_commands(replies);
     for (command, _) in
         CommandId::GROWING_REPLIES.into_iter().zip(are_reused).filter(|(_, is_reused)| !is_reused)
     {
@@ -168,6 +174,7 @@ pub fn add_growing_replies(
         snapshot.denied_commands.retain(|it| it.command != name);
         snapshot.denied_commands.extend(denied.iter().filter(|it| it.command == name).cloned());
     }
+
     let error = find_query_error(replies, error_cause, &snapshot, Some(first));
     snapshot.error_cause = error.as_ref().map(|it| it.cause);
     snapshot.query_result = error.map_or(Ok(()), |it| Err(it.error));
@@ -202,21 +209,25 @@ fn parse_command_stats(
 fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     let table = reuse_table(snapshot, previous);
     let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
+
     let settings = reuse(&mut snapshot.settings, &previous.settings);
     if settings {
         snapshot.setting_index.clone_from(&previous.setting_index);
     }
+
     let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
     if stats {
         snapshot.command_stats_at = previous.command_stats_at;
         snapshot.command_counts.clone_from(&previous.command_counts);
     }
+
     let users = reuse(&mut snapshot.user_names, &previous.user_names);
     let reused = [table, links, settings, stats, users];
     for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip(reused) {
         if is_reused {
             let name = command.definition().name;
-            let (executed, denied) = (previous.executed_commands.iter(), previous.denied_commands.iter());
+            let executed = previous.executed_commands.iter();
+            let denied = previous.denied_commands.iter();
             snapshot.executed_commands.extend(executed.filter(|it| it.command == name).cloned());
             snapshot.denied_commands.extend(denied.filter(|it| it.command == name).cloned());
         }
@@ -243,7 +254,7 @@ fn reuse<T: Clone>(result: &mut CommandResult<T>, previous: &CommandResult<T>) -
 
 fn reuse_table(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) -> bool {
     let is_reused = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
-    snapshot.shared_pongs = previous.shared_pongs.clone().filter(|_| is_reused);
+    snapshot.shared_pongs = if is_reused { previous.shared_pongs.clone() } else { None };
     is_reused
 }
 
@@ -325,6 +336,7 @@ fn find_query_error(
     if let Some(error) = &replies.error {
         return Some(error.clone().with_cause(released_texts::find_cause(error, error_cause)));
     }
+
     let required = [
         (CommandId::Info, snapshot.info.as_ref().err()),
         (CommandId::ClusterInfo, snapshot.cluster_info.as_ref().err()),
@@ -335,6 +347,7 @@ fn find_query_error(
         let command = command.definition().args.join(" ");
         return Some(QueryError::Protocol(format!("{command}: {error}")).into());
     };
+
     let error = match replies.reply_to(command).map(|found| &*found.reply) {
         Some(Reply::Error { code, text }) => ClassifiedError::from_error_reply(code, text),
         // The command was not sent this time, and its error is that of the previous poll.

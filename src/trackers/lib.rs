@@ -162,31 +162,34 @@ impl Trackers {
     ) -> HistorySummary {
         if view.is_other_cluster {
             // The topology is kept for one more comparison, which reports that the cluster was replaced.
-            let (topology, host_names) =
-                (std::mem::take(&mut self.topology), std::mem::take(&mut self.host_names));
+            let topology = std::mem::take(&mut self.topology);
+            let host_names = std::mem::take(&mut self.host_names);
             *self = Self { topology, host_names, ..Self::default() };
         }
+
         let last = previous.view.as_deref();
         let replied_at = view.has_reply().then_some(view.polled_at);
         self.observed_since = self.observed_since.or(replied_at);
 
         // Nodes, slots and replication.
         let topology = self.topology.update(view, last, interval);
-        let (changes, had_slots) = (&topology.changes, topology.slots_served_at.is_some());
-        let last_with_slots = last.filter(|_| had_slots);
+        let changes = &topology.changes;
+        let had_slots = topology.slots_served_at.is_some();
+        let last_with_slots = if had_slots { last } else { None };
         if !had_slots {
             self.unformed_at = replied_at;
         }
         if let Some(last) = last_with_slots {
             self.forgotten_nodes.update(view, last);
         }
+
         let new_restarts = self.restarts.update(view, interval);
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
         let new_connections = self.new_connections.update(view);
         let (replication_lags, lag_details) = self.replication.update(view);
-        let (clock_offsets, write_rates) =
-            (self.replication.clocks(view), self.replication.write_rates(view));
+        let clock_offsets = self.replication.clocks(view);
+        let write_rates = self.replication.write_rates(view);
         let full_syncs = self.full_syncs.update(view, last, &new_restarts, &self.restarts.all);
 
         // Migrations, and where the keys are.
@@ -215,6 +218,7 @@ impl Trackers {
             self.gaps.update(view, last, &facts, interval, limits);
         }
         self.gaps.add_restarts(view, &new_restarts, interval);
+
         let conditions = Conditions {
             signs: &signs,
             losing: service_signs::find_losing_owners(
@@ -233,6 +237,7 @@ impl Trackers {
             idle_migration_ends: list_idle_ends(&migrations, view),
             awaiting_clients: self.traffic.list_possibly_unfound_primaries(view.polled_at, limits),
         };
+
         let requests = self.requests.update(view, changes, &conditions, limits);
         self.healthy_rates.update(view, &requests);
         let failover_traffic = self.traffic.update(view, changes, &topology.failovers, &requests, limits);

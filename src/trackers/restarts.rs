@@ -34,14 +34,22 @@ pub(super) struct RestartTracker {
 impl RestartTracker {
     /// Adds a view, and returns the restarts that it is the first to show. `interval` is the configured time between polls.
     pub(super) fn update(&mut self, view: &ClusterView, interval: Duration) -> Vec<Restart> {
-        self.processes.values_mut().for_each(|process| process.start_poll(view.polled_at, interval));
-        let mut new = Vec::from_iter(view.members.iter().filter_map(|old| self.detect_new_id(view, old)));
+        for process in self.processes.values_mut() {
+            process.start_poll(view.polled_at, interval);
+        }
+
+        let mut new = Vec::new();
+        for member in &view.members {
+            new.extend(self.detect_new_id(view, member));
+        }
         for member in &view.members {
             new.extend(self.follow_member(view, member));
         }
+
         if !view.members.is_empty() {
             self.processes.retain(|id, _| view.member(*id).is_some());
         }
+
         let is_old = |restart: &Restart| view.polled_at.seconds_since(restart.seen_at) >= MAX_RESTART_AGE;
         if !new.is_empty() || self.all.first().is_some_and(is_old) {
             let all = Arc::make_mut(&mut self.all);
@@ -55,10 +63,18 @@ impl RestartTracker {
 
     /// Detects that a member has returned without its `nodes.conf`: a server that is new or alone replies at its address.
     fn detect_new_id(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
-        let new_id = member.replaced_by.filter(|_| view.count_connected_peers(member.id) == 0)?;
+        let new_id = member.replaced_by?;
+        if view.count_connected_peers(member.id) > 0 {
+            return None;
+        }
+
         let is_alone = view.non_members.iter().any(|node| node.id == new_id && node.node_count == 1);
         let has_joined = view.member(new_id).is_some() && !self.processes.contains_key(&new_id);
-        self.processes.get_mut(&member.id).filter(|_| is_alone || has_joined)?.replace(view, member, new_id)
+        if !is_alone && !has_joined {
+            return None;
+        }
+
+        self.processes.get_mut(&member.id)?.replace(view, member, new_id)
     }
 
     fn follow_member(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
@@ -66,6 +82,7 @@ impl RestartTracker {
             self.processes.get_mut(&member.id)?.add_silence(view, member);
             return None;
         };
+
         let known = self.processes.get_mut(&member.id);
         let restart = match known {
             Some(process) if process.has_sent(snapshot) => {

@@ -68,11 +68,13 @@ impl FromStr for Address {
             Ok(port) if port > 0 => port,
             _ => return Err(AddressError::BadPort),
         };
+
         if let Some(v6) = host.strip_prefix('[') {
             let v6 = v6.strip_suffix(']').ok_or(AddressError::BadHost)?;
             v6.parse::<Ipv6Addr>().map_err(|_| AddressError::BadHost)?;
             return Ok(Self::new(v6, port));
         }
+
         if host.is_empty() || !host.chars().all(|c| c.is_alphanumeric() || ".-_".contains(c)) {
             return Err(AddressError::BadHost);
         }
@@ -137,8 +139,10 @@ impl AddressTranslator {
     /// Returns where to connect to a node that announces this address. The result is also the text of its `redis_node`
     /// label.
     pub fn translate(&self, announced: &Address, hostname: Option<&str>) -> Target {
-        let by_name =
-            hostname.filter(|_| self.prefer_hostnames).map(|name| Address::new(name, announced.port));
+        let by_name = match hostname {
+            Some(name) if self.prefer_hostnames => Some(Address::new(name, announced.port)),
+            _ => None,
+        };
         let mapped = by_name.as_ref().and_then(|by_name| self.address_map.get(by_name));
         match mapped.or_else(|| self.address_map.get(announced)) {
             Some(target) => target.clone(),

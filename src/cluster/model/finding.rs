@@ -53,7 +53,9 @@ impl CheckState {
 
     /// Combines the results of several nodes: firing if there is any finding, unknown if no node could be evaluated.
     pub fn combine(states: impl IntoIterator<Item = Self>) -> Self {
-        let (mut findings, mut without_result, mut is_any_clear) = (Vec::new(), None, false);
+        let mut findings = Vec::new();
+        let mut without_result = None;
+        let mut is_any_clear = false;
         for state in states {
             match state {
                 Self::Clear => is_any_clear = true,
@@ -61,6 +63,7 @@ impl CheckState {
                 Self::Unknown(_) | Self::NotApplicable(_) => without_result = without_result.or(Some(state)),
             }
         }
+
         match without_result {
             Some(state) if findings.is_empty() && !is_any_clear => state,
             _ => Self::from_findings(findings),
@@ -276,7 +279,8 @@ impl Finding {
     ) {
         let group = Arc::new(group);
         for (position, finding) in findings.into_iter().enumerate() {
-            (finding.group, finding.carries_group) = (Some(Arc::clone(&group)), position == 0);
+            finding.group = Some(Arc::clone(&group));
+            finding.carries_group = position == 0;
             if finding.carries_group {
                 let own = std::mem::take(&mut finding.summary);
                 *finding = std::mem::take(finding).with_headline(headline).with_details(details);

@@ -56,7 +56,8 @@ impl Info {
     }
 
     fn from_values(values: Values, layout: Arc<InfoLayout>) -> Self {
-        let (ends, values) = (values.ends.into_boxed_slice(), values.text.into_boxed_str());
+        let ends = values.ends.into_boxed_slice();
+        let values = values.text.into_boxed_str();
         let info = Self { values, ends, layout, run_id: None, uptime: None, commands: None };
         Self {
             run_id: info.text("run_id").map(Arc::from),
@@ -159,10 +160,18 @@ fn parse_unsigned(text: &str) -> Option<u64> {
 
 /// Parses decimal digits; `None` without any, with another byte, or if the number is too large.
 pub fn parse_digits(digits: &[u8]) -> Option<u64> {
-    let add = |number: u64, digit: &u8| {
-        number.checked_mul(10)?.checked_add(digit.is_ascii_digit().then(|| u64::from(digit - b'0'))?)
-    };
-    digits.iter().try_fold(0, add).filter(|_| !digits.is_empty())
+    if digits.is_empty() {
+        return None;
+    }
+
+    let mut number = 0u64;
+    for digit in digits {
+        if !digit.is_ascii_digit() {
+            return None;
+        }
+        number = number.checked_mul(10)?.checked_add(u64::from(digit - b'0'))?;
+    }
+    Some(number)
 }
 
 /// Finds the value of `key` in `k=v,k=v`. Newer servers add keys.
@@ -217,12 +226,13 @@ mod tests {
             first.replace("master", "ü€😀"),
         ];
         for text in same {
-            let (parsed, with_layout) =
-                (Info::parse(&text), Info::parse_with_layout(&layout, &text).unwrap());
+            let parsed = Info::parse(&text);
+            let with_layout = Info::parse_with_layout(&layout, &text).unwrap();
             assert!(with_layout.iter().eq(parsed.iter()), "{text:?}");
             assert_eq!(with_layout, parsed, "{text:?}");
             assert_eq!(with_layout.text("last"), Some("a:b"));
         }
+
         let other = [
             String::new(),
             first.replace("slaves", "slave0"),

@@ -84,7 +84,9 @@ impl SlotSet {
     /// The slots that are in at least one of these sets.
     pub fn union_of(sets: impl IntoIterator<Item: Borrow<Self>>) -> Self {
         let mut all = Self::new();
-        sets.into_iter().for_each(|set| all.insert_all(set.borrow()));
+        for set in sets {
+            all.insert_all(set.borrow());
+        }
         all
     }
 
@@ -104,7 +106,8 @@ impl SlotSet {
         if first > last {
             return;
         }
-        let (low, high) = (first as usize / 64, last as usize / 64);
+        let low = first as usize / 64;
+        let high = last as usize / 64;
         let bits = Arc::make_mut(&mut self.0);
         for index in low..=high {
             let from = if index == low { first % 64 } else { 0 };
@@ -170,8 +173,9 @@ impl SlotSet {
             self.clone_from(other);
         } else if !other.is_subset(self) {
             let bits = Arc::make_mut(&mut self.0);
-            list_bits(other.0.used)
-                .for_each(|index| bits.set_word(index, bits.words[index] | other.0.words[index]));
+            for index in list_bits(other.0.used) {
+                bits.set_word(index, bits.words[index] | other.0.words[index]);
+            }
         }
     }
 
@@ -190,9 +194,11 @@ impl SlotSet {
         if self.is_subset(other) {
             return self.clone();
         }
+
         let mut bits = Bits::NONE;
-        self.list_common_words(other)
-            .for_each(|index| bits.set_word(index, self.0.words[index] & other.0.words[index]));
+        for index in self.list_common_words(other) {
+            bits.set_word(index, self.0.words[index] & other.0.words[index]);
+        }
         Self(Arc::new(bits))
     }
 
@@ -202,11 +208,13 @@ impl SlotSet {
         if self.is_subset(other) {
             return Self::new();
         }
+
         let mut rest = self.clone();
         if !self.is_disjoint(other) {
             let bits = Arc::make_mut(&mut rest.0);
-            self.list_common_words(other)
-                .for_each(|index| bits.set_word(index, bits.words[index] & !other.0.words[index]));
+            for index in self.list_common_words(other) {
+                bits.set_word(index, bits.words[index] & !other.0.words[index]);
+            }
         }
         rest
     }
@@ -242,7 +250,8 @@ impl SlotSet {
             let mut bit = word.trailing_zeros();
             while bit < 64 {
                 let end = bit + (word >> bit).trailing_ones();
-                let (first, last) = (base + bit as u16, base + end as u16 - 1);
+                let first = base + bit as u16;
+                let last = base + end as u16 - 1;
                 match ranges.last_mut() {
                     Some((_, before)) if *before + 1 == first => *before = last,
                     _ => ranges.push((first, last)),

@@ -45,9 +45,16 @@ impl<'a> NodeLine<'a> {
     fn split(line: &'a [u8]) -> Option<Self> {
         let ends = find_spaces(line);
         let column = |number| find_column(line, &ends, number);
-        let (id, address, flags) = (column(0)?, column(1)?, column(2)?);
+
+        let id = column(0)?;
+        let address = column(1)?;
+        let flags = column(2)?;
         let primary = column(3).unwrap_or_default();
-        let (_ping, pong, epoch, link) = (column(4)?, column(5)?, column(6)?, column(7)?);
+        let _ping = column(4)?;
+        let pong = column(5)?;
+        let epoch = column(6)?;
+        let link = column(7)?;
+
         let head = &line[..ends[3]];
         let (myself, flags) = match flags.strip_prefix(MYSELF) {
             Some(others) => (true, others.strip_prefix(b",").unwrap_or(others)),
@@ -125,8 +132,11 @@ fn find_spaces(line: &[u8]) -> [usize; 8] {
             *position = index * WORD + space;
         }
     }
+
     let rest = rest.iter().enumerate().filter(|(_, byte)| **byte == b' ');
-    next_end.zip(rest).for_each(|(position, (index, _))| *position = words.len() * WORD + index);
+    for (position, (index, _)) in next_end.zip(rest) {
+        *position = words.len() * WORD + index;
+    }
     ends
 }
 
@@ -145,8 +155,10 @@ pub(super) fn parse_cluster_nodes(
     let text = reply.bytes().ok_or_else(|| ParseError::new("a bulk reply", "CLUSTER NODES"))?;
     let mut fingerprint = 0u64;
     let mut own = None;
-    let (mut disconnected_peers, mut last_pongs) = (Vec::new(), Vec::new());
+    let mut disconnected_peers = Vec::new();
+    let mut last_pongs = Vec::new();
     let mut receives_pongs = None;
+
     for (number, line) in split_lines(text) {
         let line = split_columns(number, line)?;
         fingerprint = fingerprint.wrapping_add(line.hash());
@@ -155,6 +167,7 @@ pub(super) fn parse_cluster_nodes(
         } else if !line.connected {
             disconnected_peers.push(parse_id(number, line.id)?);
         }
+
         let has_pong = line.pong.iter().any(|digit| *digit != b'0');
         if !line.myself && (line.connected || has_pong) {
             receives_pongs = Some(receives_pongs == Some(true) || has_pong);
@@ -163,6 +176,7 @@ pub(super) fn parse_cluster_nodes(
             last_pongs.push((parse_id(number, line.id)?, line.last_pong()));
         }
     }
+
     let (myself, open_slots) =
         own.ok_or_else(|| ParseError::new("a line flagged myself", "CLUSTER NODES"))?;
     let table = match tables.get(&fingerprint) {
@@ -172,6 +186,7 @@ pub(super) fn parse_cluster_nodes(
             tables.insert(fingerprint, table)
         }
     };
+
     disconnected_peers.sort_unstable();
     last_pongs.sort_unstable();
     disconnected_peers.shrink_to_fit();
@@ -222,6 +237,7 @@ fn parse_table(text: &[u8], fingerprint: u64, other: Option<&NodeTable>) -> Resu
     }
     rows.sort_by_cached_key(|row: &NodeRow| row.id);
     rows.dedup_by_key(|row| row.id);
+
     let mut hash = fixed_hasher();
     for row in rows.iter().filter(|row| !row.slots.is_empty()) {
         hash.write(row.id.bytes());
@@ -253,7 +269,7 @@ fn parse_row(number: usize, line: &NodeLine<'_>) -> Result<NodeRow, ParseError> 
         .ok_or_else(|| error_in_line("an address host:port@busport[,hostname]", number, line.address))?;
     Ok(NodeRow {
         id: parse_id(number, line.id)?,
-        address: address.filter(|_| !line.has_flag(b"noaddr")),
+        address: if line.has_flag(b"noaddr") { None } else { address },
         bus_port,
         hostname,
         role: match (line.has_flag(b"master"), line.has_flag(b"slave") || line.has_flag(b"replica")) {

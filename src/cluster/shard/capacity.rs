@@ -74,9 +74,11 @@ impl MemoryUse {
 
     /// What a primary with this memory and so many keys does at its limit, as the words after "would".
     pub fn describe_effect(self, info: &Info, keys: u64) -> String {
-        let Some(limit) = self.limit.filter(|_| !self.refuses_when_full()) else {
-            return "refuse writes".to_owned();
+        let limit = match self.limit {
+            Some(limit) if !self.refuses_when_full() => limit,
+            _ => return "refuse writes".to_owned(),
         };
+
         let without_keys = info.unsigned("used_memory_startup").unwrap_or(0).min(self.used);
         let share = self.used.saturating_sub(limit) as f64 / (self.used - without_keys).max(1) as f64;
         match (share * keys as f64).ceil() as u64 {
@@ -100,6 +102,7 @@ pub struct Weakness {
 pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
     let primary = view.primary_of(replica).filter(|primary| primary.is_up() && primary.is_primary());
     let mut weaknesses = Vec::from_iter(find_lack_of_memory(view, replica, primary));
+
     let mut texts = Vec::new();
     if replica.has_failed_to_save() && !primary.is_some_and(Member::has_failed_to_save) {
         texts.push(format!("The last save of {replica} has failed, so it can refuse writes as a primary."));
@@ -111,33 +114,32 @@ pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
             texts.push(format!("{replica} would refuse all keys until all slots are served."));
         }
     }
+
     weaknesses.extend(texts.into_iter().map(|text| Weakness { loses_keys: false, text }));
     weaknesses
 }
 
 fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
-    let [own, usual] = [replica, primary].map(|node| view.replying_node(node.id)?.count_connections());
-    let (limit, usual) = (own?.limit, usual?);
-    (limit <= usual.in_use && limit < usual.limit).then(|| {
-        format!(
-            "{replica} accepts {}, and {primary} has {}.",
-            format_count(limit, "connection"),
-            usual.in_use
-        )
-    })
+    let limit = view.replying_node(replica.id)?.count_connections()?.limit;
+    let usual = view.replying_node(primary.id)?.count_connections()?;
+    if limit > usual.in_use || limit >= usual.limit {
+        return None;
+    }
+
+    let connections = format_count(limit, "connection");
+    Some(format!("{replica} accepts {connections}, and {primary} has {}.", usual.in_use))
 }
 
 fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
-    let (own, usual) = (
-        MemoryUse::from_member(view, replica)?,
-        primary.and_then(|primary| MemoryUse::from_member(view, primary)),
-    );
+    let own = MemoryUse::from_member(view, replica)?;
+    let usual = primary.and_then(|primary| MemoryUse::from_member(view, primary));
     let as_usual = MemoryUse { eviction: usual.unwrap_or(own).eviction, ..own };
     let has_other_policy = own.is_full()
         && (own.can_evict(), own.refuses_when_full()) != (as_usual.can_evict(), as_usual.refuses_when_full());
     if !own.is_overfull(usual) && !has_other_policy {
         return None;
     }
+
     let text = format!(
         "{replica} uses {} and has a maxmemory of {}, so as a primary it would {}.",
         format_bytes(own.used),
@@ -151,8 +153,13 @@ fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Me
 fn find_lack_of_replicas(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
     let wanted = replica.snapshot.as_ref()?.required_replicas()?;
     let linked = replicas_in_sync(view, primary).count();
-    (wanted > linked as u64 && Some(wanted) > primary.snapshot.as_ref()?.required_replicas()).then(|| {
-        let replicas = format_count(linked, "replica");
-        format!("{replica} has min-replicas-to-write {wanted}, so with {replicas} it would refuse writes.")
-    })
+    if wanted <= linked as u64 {
+        return None;
+    }
+    if primary.snapshot.as_ref()?.required_replicas().is_some_and(|usual| wanted <= usual) {
+        return None;
+    }
+
+    let replicas = format_count(linked, "replica");
+    Some(format!("{replica} has min-replicas-to-write {wanted}, so with {replicas} it would refuse writes."))
 }

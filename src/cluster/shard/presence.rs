@@ -52,14 +52,23 @@ impl ClusterView {
     #[doc(hidden)]
     pub fn find_main_group(&self) -> Option<&[usize]> {
         let index = self.cache.main_group.get_or_init(|| {
-            let groups = self.partitions.iter().filter(|_| self.partitions.len() > 1);
-            groups.position_max_by_key(|group| (self.count_votes(group), group.len()))
+            if self.partitions.len() < 2 {
+                return None;
+            }
+            self.partitions.iter().position_max_by_key(|group| (self.count_votes(group), group.len()))
         });
         Some(&self.partitions[(*index)?])
     }
 
     pub(super) fn is_outside(&self, member: &Member, group: Option<&[usize]>) -> bool {
-        let position = group.zip(self.index_of(member.id)).filter(|_| member.cluster_nodes().is_some());
-        member.is_failed || position.is_some_and(|(group, index)| group.binary_search(&index).is_err())
+        if member.is_failed {
+            return true;
+        }
+        if member.cluster_nodes().is_none() {
+            return false;
+        }
+
+        let Some(group) = group else { return false };
+        self.index_of(member.id).is_some_and(|index| group.binary_search(&index).is_err())
     }
 }

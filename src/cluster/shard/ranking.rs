@@ -8,7 +8,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 
 /// Whether `other` has provably later writes than `node`, and would keep them as a primary. A copy without keys is never better.
 pub fn is_better_copy(view: &ClusterView, other: &Member, node: &Member) -> bool {
-    other.count_shard_keys() > Some(0)
+    other.count_shard_keys().is_some_and(|keys| keys > 0)
         && compare_copies(other, node) == Some(Ordering::Greater)
         && (!would_evict(view, other) || would_evict(view, node))
 }
@@ -34,6 +34,7 @@ pub fn rank_replicas<'a>(view: &ClusterView, nodes: impl IntoIterator<Item = &'a
             Reverse(node.count_shard_keys()),
         )
     });
+
     let mut ranked = Vec::with_capacity(rest.len());
     while !rest.is_empty() {
         let best = rest.iter().position(|node| !rest.iter().any(|other| is_better_copy(view, other, node)));

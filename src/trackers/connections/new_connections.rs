@@ -25,7 +25,7 @@ const MIN_SPANS: usize = 3;
 const MAX_SPANS: usize = 7;
 
 #[derive(Clone, Copy, Debug)]
-struct Sample {
+struct ConnectionSample {
     accepted: u64,
     rejected: u64,
     /// Connections that this exporter has opened, whether they were accepted or not.
@@ -34,11 +34,11 @@ struct Sample {
 
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
-struct Series {
+struct ConnectionSeries {
     /// The samples of the window for rejections.
-    recent: Readings<Sample>,
+    recent: Readings<ConnectionSample>,
     /// Samples of polls before which a connection was accepted.
-    growing: Readings<Sample>,
+    growing: Readings<ConnectionSample>,
     /// The rates of accepted connections between these samples, without those of exporters. Oldest first.
     usual_rates: VecDeque<f64>,
     /// The last poll before which any connection was accepted.
@@ -52,7 +52,7 @@ struct Series {
 /// The connection counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NewConnectionTracker {
-    nodes: BTreeMap<NodeId, Series>,
+    nodes: BTreeMap<NodeId, ConnectionSeries>,
 }
 
 impl NewConnectionTracker {
@@ -60,6 +60,7 @@ impl NewConnectionTracker {
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
         // The last reply of a node no longer explains its silence once its peers miss it, too.
         self.nodes.retain(|id, _| view.member(*id).is_some_and(|node| node.is_up() || node.flagged_by == 0));
+
         let mut summaries = BTreeMap::new();
         for member in &view.members {
             let Some(snapshot) = &member.snapshot else { continue };
@@ -75,7 +76,7 @@ impl NewConnectionTracker {
     }
 }
 
-impl Sample {
+impl ConnectionSample {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         Some(Self {
             accepted: snapshot.unsigned("total_connections_received")?,
@@ -97,18 +98,21 @@ impl Sample {
     }
 }
 
-impl Series {
+impl ConnectionSeries {
     fn add(&mut self, snapshot: &NodeSnapshot) {
         if self.recent.follow(snapshot) == Continuity::Restarted {
             *self = Self::default();
         }
-        self.has_reported_memory |= snapshot.unsigned("used_memory_rss") > Some(0);
+
+        self.has_reported_memory |= snapshot.unsigned("used_memory_rss").is_some_and(|bytes| bytes > 0);
         self.summary = NewConnections {
             lacks_descriptors: self.has_reported_memory && snapshot.lacks_resident_memory(),
             process_id: snapshot.unsigned("process_id"),
             ..NewConnections::default()
         };
-        let (Some(sample), now) = (Sample::from_snapshot(snapshot), snapshot.queried_at) else { return };
+
+        let Some(sample) = ConnectionSample::from_snapshot(snapshot) else { return };
+        let now = snapshot.queried_at;
         self.add_sample(snapshot, sample);
         if let Some((span, first)) =
             self.recent.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW)
@@ -116,27 +120,37 @@ impl Series {
             self.summary.rejected_per_second = sample.rate_of_rejected(*first, span);
             self.summary.has_full_window = span.seconds >= REJECTION_WINDOW;
         }
+
         self.summary.standstill = self.find_standstill(now);
         self.summary.accepts_others =
             self.accepted_other_at.is_some_and(|at| now.seconds_since(at) < MIN_STANDSTILL);
     }
 
-    fn add_sample(&mut self, snapshot: &NodeSnapshot, sample: Sample) {
-        let (now, window) =
-            (snapshot.queried_at, Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL });
+    fn add_sample(&mut self, snapshot: &NodeSnapshot, sample: ConnectionSample) {
+        let now = snapshot.queried_at;
+        let window = Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL };
         let step = self.recent.add(snapshot, now, sample, window);
-        if step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1)) > Some(0.0) {
+        let accepted_rate = step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1));
+        if accepted_rate.is_some_and(|rate| rate > 0.0) {
             self.accepted_other_at = Some(now);
         }
+
         match step.and_then(|(span, last)| span.growth(sample.accepted, last.accepted)) {
             Some(0) => return,
             Some(_) => {}
-            None => (self.growing, self.usual_rates) = Default::default(),
+            None => {
+                self.growing = Readings::default();
+                self.usual_rates.clear();
+            }
         }
+
         self.accepted_at = now;
-        if self.growing.since_last(now).is_none_or(|(span, _)| span.seconds >= SAMPLE_INTERVAL)
-            && let Some((span, last)) = self.growing.add(snapshot, now, sample, Window::PREVIOUS)
-        {
+        if self.growing.since_last(now).is_some_and(|(span, _)| span.seconds < SAMPLE_INTERVAL) {
+            return;
+        }
+
+        let step = self.growing.add(snapshot, now, sample, Window::PREVIOUS);
+        if let Some((span, last)) = step {
             self.usual_rates.extend(sample.rate_of_accepted(last, span, 1 + OTHER_EXPORTERS));
             self.usual_rates.drain(..self.usual_rates.len().saturating_sub(MAX_SPANS));
         }
@@ -144,7 +158,8 @@ impl Series {
 
     /// The usual rate is the median, so that one peak does not count. Clients that had stopped connecting earlier show nothing.
     fn find_standstill(&self, now: MonotonicTime) -> Option<Standstill> {
-        let (seconds, rates) = (now.seconds_since(self.accepted_at), &self.usual_rates);
+        let seconds = now.seconds_since(self.accepted_at);
+        let rates = &self.usual_rates;
         if seconds < MIN_STANDSTILL || rates.len() < MIN_SPANS || rates.back() == Some(&0.0) {
             return None;
         }

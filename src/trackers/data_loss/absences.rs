@@ -115,14 +115,17 @@ impl AbsenceTracker {
         if !view.members.is_empty() {
             self.nodes.retain(|id, _| view.member(*id).is_some());
         }
+
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
-            if let Some(start) = node.follow_process(member, facts, view.polled_at)
+            let start = node.follow_process(member, facts, view.polled_at);
+            if let Some(start) = start
                 && !self.is_complete(member, &start)
             {
                 self.nodes.entry(member.id).or_default().since_applied.is_incomplete = true;
             }
         }
+
         for event in facts.changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change
                 && let Some(new) = view.member(event.id)
@@ -130,21 +133,36 @@ impl AbsenceTracker {
                 self.add_failover(*before_id, new, facts.writes);
             }
         }
+
         // A replica is compared with the previous reply of its primary, so the owners come second.
         let (owners, others): (Vec<_>, Vec<_>) = view.members.iter().partition(|it| is_owner(view, it));
-        let away = Vec::from_iter(others.into_iter().filter(|member| !self.follow_replica(view, member)));
+        let mut away = Vec::new();
+        for member in others {
+            let is_linked = self.follow_replica(view, member);
+            if !is_linked {
+                away.push(member);
+            }
+        }
         for owner in owners {
             self.nodes.entry(owner.id).or_default().follow_owner(owner, view.polled_at);
         }
+
         self.add_losses(facts);
-        away.into_iter()
-            .filter_map(|member| Some((member.id, self.follow_absence(view, member, facts.writes)?)))
-            .collect()
+
+        let mut absences = BTreeMap::new();
+        for member in away {
+            if let Some(absence) = self.follow_absence(view, member, facts.writes) {
+                absences.insert(member.id, absence);
+            }
+        }
+        absences
     }
 
     /// Notes that the exporter was away for long, so that it may have missed a loss.
     pub(crate) fn mark_unobserved(&mut self) {
-        self.nodes.values_mut().for_each(|node| node.since_applied.is_unobserved = true);
+        for node in self.nodes.values_mut() {
+            node.since_applied.is_unobserved = true;
+        }
     }
 
     /// Whether a new process has all keys that any node had. A replica with a link can have later writes than the last poll.
@@ -162,11 +180,13 @@ impl AbsenceTracker {
         let has_all =
             old.position.as_ref().is_some_and(|last| last.was_reached_by(new, writes) == Some(true));
         promoted.since_applied.is_incomplete &= !has_all;
+
         // A replica that has missed a loss still has the keys.
         let applied_at = promoted.applied.as_ref().map(|state| state.at);
-        let is_copied = |at: &MonotonicTime| has_all || Some(*at) <= applied_at;
+        let is_copied = |at: &MonotonicTime| has_all || applied_at.is_some_and(|applied| *at <= applied);
         promoted.lost_keys_at = old.find_last_loss().filter(is_copied).max(promoted.lost_keys_at);
         promoted.lost_slots_at = old.lost_slots_at.max(promoted.lost_slots_at);
+
         let linked_at = promoted.position.as_ref().map(|position| position.at);
         for (id, node) in self.nodes.iter_mut().filter(|(id, it)| **id == old_id || it.owner == Some(old_id))
         {
@@ -175,9 +195,14 @@ impl AbsenceTracker {
                 applied.migrations = new.count_calls(&MIGRATING_COMMANDS);
             }
             // `last_writes` follows the writes of the former primary.
-            if let Some(last) = node.position.as_ref().filter(|_| *id != old_id && *id != new.id) {
-                let is_ahead =
-                    last.was_reached_by(new, writes).map_or(Some(last.at) > linked_at, |reached| !reached);
+            if *id != old_id
+                && *id != new.id
+                && let Some(last) = &node.position
+            {
+                let is_ahead = match last.was_reached_by(new, writes) {
+                    Some(is_reached) => !is_reached,
+                    None => linked_at.is_none_or(|linked_at| last.at > linked_at),
+                };
                 node.since_applied.has_own_writes |= is_ahead;
             }
         }
@@ -188,13 +213,16 @@ impl AbsenceTracker {
         let Some(primary) = view.primary_of(replica).filter(|primary| is_owner(view, primary)) else {
             return false;
         };
+
         let is_linked = primary.is_followed_by(replica) && !replica.is_loading();
-        let position = Position::from_member(replica, view.polled_at).filter(|_| is_linked);
+        let position = if is_linked { Position::from_member(replica, view.polled_at) } else { None };
         let applied = position.as_ref().and_then(|own| self.find_applied_state(primary, own));
+
         let node = self.nodes.entry(replica.id).or_default();
         node.owner = Some(primary.id);
         if applied.is_some() {
-            (node.applied, node.since_applied) = (applied, SinceApplied::default());
+            node.applied = applied;
+            node.since_applied = SinceApplied::default();
         }
         node.position = position.or(node.position.take());
         is_linked
@@ -207,7 +235,8 @@ impl AbsenceTracker {
         }
         let known = self.nodes.get(&primary.id)?;
         let before = known.position.as_ref()?;
-        known.applied.clone().filter(|_| before.replid == replica.replid && before.offset <= replica.offset)
+        let is_reached = before.replid == replica.replid && before.offset <= replica.offset;
+        if is_reached { known.applied.clone() } else { None }
     }
 
     fn add_losses(&mut self, facts: &LossFacts<'_>) {
@@ -237,17 +266,21 @@ impl AbsenceTracker {
     ) -> Option<Absence> {
         let successor = view.member(self.nodes.get(&member.id)?.owner.filter(|id| *id != member.id)?)?;
         let owner = self.nodes.get(&successor.id)?;
-        let (lost_keys_at, lost_slots_at) = (owner.find_last_loss(), owner.lost_slots_at);
+        let lost_keys_at = owner.find_last_loss();
+        let lost_slots_at = owner.lost_slots_at;
+
         let node = self.nodes.get_mut(&member.id)?;
         node.follow_own_writes(member, successor, writes);
         let has_lost_slots = node.follow_slots(view, successor);
+
         let applied_at = node.applied.as_ref().map(|state| state.at);
+        let is_missed = |lost_at| applied_at.is_none_or(|applied_at| applied_at < lost_at);
         Some(Absence {
             successor: successor.id,
             is_observed: applied_at.is_some() && !node.since_applied.is_unobserved,
             has_own_writes: node.since_applied.has_own_writes,
-            has_missed_loss: lost_keys_at > applied_at,
-            has_missed_loss_of_slots: has_lost_slots || lost_slots_at > applied_at,
+            has_missed_loss: lost_keys_at.is_some_and(is_missed),
+            has_missed_loss_of_slots: has_lost_slots || lost_slots_at.is_some_and(is_missed),
             missed_deletes: node.follow_deletes(successor),
         })
     }
@@ -265,27 +298,33 @@ impl NodeCopy {
         if let Some(replicated) = facts.replicated.get(&member.id) {
             since.was_replicated = *replicated != Replicated::Incompletely;
         }
+
         let start = self.dataset.update(member, now);
         if let Some(start) = &start {
             since.has_restarted = true;
             self.lost_keys_at = self.lost_keys_at.max(start.unexplained_fall_at);
         }
+
         // The loser of a split brain is no voting primary, and accepts writes all the same.
         if member.owns_slots() && member.cluster_info().is_some_and(|info| info.state_ok) {
-            (since.was_owner, since.was_replicated) = (true, false);
+            since.was_owner = true;
+            since.was_replicated = false;
         }
         start
     }
 
     fn follow_owner(&mut self, owner: &Member, now: MonotonicTime) {
         self.owner = Some(owner.id);
-        let Some(position) = Position::from_member(owner, now).filter(|_| !owner.is_loading()) else {
+        if owner.is_loading() {
             return;
-        };
+        }
+        let Some(position) = Position::from_member(owner, now) else { return };
+
         if self.since_applied.is_incomplete {
             self.lost_keys_at = Some(now);
         }
-        (self.position, self.applied) = (Some(position), Some(OwnerState::from_owner(owner, now)));
+        self.position = Some(position);
+        self.applied = Some(OwnerState::from_owner(owner, now));
         self.since_applied = SinceApplied { was_owner: true, ..SinceApplied::default() };
     }
 
@@ -313,8 +352,8 @@ impl NodeCopy {
         if !successor.is_up() {
             return 0;
         }
-        let (first, calls) =
-            (&mut self.since_applied.first_deletes, successor.count_calls(&DELETING_COMMANDS));
+        let first = &mut self.since_applied.first_deletes;
+        let calls = successor.count_calls(&DELETING_COMMANDS);
         first.take_if(|(id, before)| *id != successor.id || *before > calls);
         calls - first.get_or_insert((successor.id, calls)).1
     }
@@ -326,10 +365,13 @@ impl NodeCopy {
         if taken.is_empty() {
             return self.since_applied.has_missed_loss_of_slots;
         }
-        if ![0, applied.migrations].contains(&successor.count_calls(&MIGRATING_COMMANDS)) {
+
+        let migrations = successor.count_calls(&MIGRATING_COMMANDS);
+        if migrations != 0 && migrations != applied.migrations {
             applied.slots = applied.slots.difference(&taken);
             return self.since_applied.has_missed_loss_of_slots;
         }
+
         let is_read =
             successor.snapshot_with_info().is_some_and(|it| it.command_stats_at == Some(it.queried_at));
         self.since_applied.has_missed_loss_of_slots |= is_read;

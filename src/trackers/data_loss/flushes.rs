@@ -25,7 +25,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::is_most_lost;
-use removed_keys::{Reading, Removal};
+use removed_keys::{KeyspaceReading, Removal};
 
 /// The counters of one command in INFO commandstats.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,8 +38,9 @@ struct Calls {
 impl Calls {
     fn from_counts(all: &CommandCounts, command: &str) -> Self {
         let counts = all.find(command).unwrap_or_default();
-        let [calls, failed, usec] =
-            [CallField::Calls, CallField::Failed, CallField::Micros].map(|field| counts.count(field));
+        let calls = counts.count(CallField::Calls);
+        let failed = counts.count(CallField::Failed);
+        let usec = counts.count(CallField::Micros);
         Self { succeeded: calls.saturating_sub(failed), failed, usec }
     }
 
@@ -56,7 +57,7 @@ impl Calls {
 
 /// What the polls have shown since INFO commandstats of a node was last read.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Window {
+struct FlushWindow {
     /// The step from poll to poll that fits a flush best.
     removal: Option<Removal>,
     was_primary: bool,
@@ -70,10 +71,10 @@ struct Window {
 struct NodeState {
     #[serde(rename = "run_id", default, with = "as_run_id")]
     process: Process,
-    last: Reading,
+    last: KeyspaceReading,
     /// FLUSHALL and FLUSHDB, and when they were read.
     calls: Option<([Calls; 2], MonotonicTime)>,
-    window: Window,
+    window: FlushWindow,
     /// The last reading that showed a new flush.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     flushed_at: Option<MonotonicTime>,
@@ -113,25 +114,32 @@ impl FlushTracker {
     }
 
     fn update_node(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
-        let now = Reading::new(member, snapshot, view.polled_at);
+        let now = KeyspaceReading::new(member, snapshot, view.polled_at);
         let mut known = self.nodes.remove(&member.id);
-        let mut state = match known.take_if(|known| known.process.follow(snapshot)) {
-            Some(known) => known.with_reading(now, view),
-            None => NodeState {
+        let is_same_process = match &mut known {
+            Some(known) => known.process.follow(snapshot),
+            None => false,
+        };
+        let mut state = match known {
+            Some(known) if is_same_process => known.with_reading(now, view),
+            _ => NodeState {
                 process: Process::from_snapshot(snapshot),
                 last: now,
                 calls: None,
-                window: Window::default(),
+                window: FlushWindow::default(),
                 flushed_at: None,
             },
         };
+
         if let (Some(counts), Some(read_at)) = (&snapshot.command_counts, snapshot.command_stats_at)
             && state.calls.is_none_or(|(_, before)| before != read_at)
         {
             let calls = ["flushall", "flushdb"].map(|command| Calls::from_counts(counts, command));
             let window = std::mem::take(&mut state.window);
             if let Some(before) = state.calls.replace((calls, read_at)) {
-                state.flushed_at = (before.0 != calls).then_some(read_at).or(state.flushed_at);
+                if before.0 != calls {
+                    state.flushed_at = Some(read_at);
+                }
                 self.add_calls(member, before, calls, &window, view.polled_at);
             }
         }
@@ -142,14 +150,19 @@ impl FlushTracker {
     fn add_calls(
         &mut self,
         member: &Member,
-        (before, since): ([Calls; 2], MonotonicTime),
-        calls: [Calls; 2],
-        window: &Window,
+        ([flushall_before, flushdb_before], since): ([Calls; 2], MonotonicTime),
+        [flushall, flushdb]: [Calls; 2],
+        window: &FlushWindow,
         now: MonotonicTime,
     ) {
-        let Some(removal) = window.removal.as_ref().filter(|_| window.was_primary) else { return };
+        if !window.was_primary {
+            return;
+        }
+        let Some(removal) = &window.removal else { return };
+
         let span = Span { seconds: now.seconds_since(since), was_reset: window.was_reset };
-        let [all, database] = [0, 1].map(|index| calls[index].count_since(before[index], span));
+        let all = flushall.count_since(flushall_before, span);
+        let database = flushdb.count_since(flushdb_before, span);
         let command = match (all, database) {
             (1.., _) => FlushCommand::FlushAll,
             (0, 1..) => FlushCommand::FlushDb,
@@ -158,6 +171,7 @@ impl FlushTracker {
             }
             (0, 0) => return,
         };
+
         // In a failover, the old and the new primary have both run the command.
         let is_known = |flush: &Flush| {
             flush.shard == member.shard && flush.node != member.id && flush.emptied_at >= since
@@ -165,13 +179,16 @@ impl FlushTracker {
         if window.was_replica && self.recent.iter().any(is_known) {
             return;
         }
+
         let calls = all.saturating_add(database).max(1);
         for earlier in self.recent.iter_mut().filter(|flush| flush.shard == member.shard) {
             earlier.calls = earlier.calls.saturating_add(calls);
         }
+
         let (keys, is_loss) = removal.count_keys(command);
         let (held_until, emptied_at) = removal.fall_times().unwrap_or((since, now));
-        let (node, shard) = (member.id, Arc::clone(&member.shard));
+        let node = member.id;
+        let shard = Arc::clone(&member.shard);
         if keys > 0 {
             self.events.push(Event::KeysFlushed { node: Arc::clone(&member.label), id: node, command, keys });
             self.recent.retain(|earlier| {
@@ -199,21 +216,25 @@ fn is_undone(flush: &Flush, nodes: &BTreeMap<NodeId, NodeState>, view: &ClusterV
         |owner: &&Member| owner.config_epoch > old.config_epoch && !owner.slots.is_disjoint(&old.slots);
     let Some(new) = view.primary_of(old).or_else(|| view.owners().find(has_won)) else { return false };
     new.keys().is_some_and(|keys| !is_most_lost(flush.keys, keys))
-        && nodes.get(&new.id).is_some_and(|state| state.flushed_at < Some(flush.held_until))
+        && nodes.get(&new.id).is_some_and(|state| state.flushed_at.is_none_or(|at| at < flush.held_until))
 }
 
 impl NodeState {
-    fn with_reading(mut self, now: Reading, view: &ClusterView) -> Self {
-        let (before, window) = (&self.last, &mut self.window);
+    fn with_reading(mut self, now: KeyspaceReading, view: &ClusterView) -> Self {
+        let before = &self.last;
+        let window = &mut self.window;
         window.was_primary |= before.is_primary || now.is_primary;
         window.was_replica |= !before.is_primary || !now.is_primary;
+
         let is_reset =
             Totals::from_commands(now.commands).were_reset_since(Totals::from_commands(before.commands));
         window.was_reset |= is_reset && self.process.has_run_id();
-        window.removal = match now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
+
+        window.removal = if now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
             // Its keys are on other nodes. Scripts flush such a node before they remove it.
-            true => None,
-            false => Some(Removal::new(before, &now).or_better(window.removal.take())),
+            None
+        } else {
+            Some(Removal::new(before, &now).or_better(window.removal.take()))
         };
         Self { last: now, ..self }
     }

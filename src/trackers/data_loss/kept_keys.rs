@@ -59,23 +59,31 @@ impl KeptKeyTracker {
         view: &ClusterView,
         orphaned: &BTreeMap<NodeId, OrphanedKeys>,
     ) -> (BTreeMap<NodeId, KeptKeys>, BTreeSet<NodeId>) {
-        let (mut kept, mut to_count) = (BTreeMap::new(), BTreeSet::new());
+        let mut kept = BTreeMap::new();
+        let mut to_count = BTreeSet::new();
         let mut known = std::mem::take(&mut self.nodes);
+
         for member in &view.members {
             let (fewest, most) = bound_surplus(view, member).unwrap_or((0, u64::MAX));
-            let mut counted = known.remove(&member.id).filter(|_| most > 0);
-            if let Some(count) = find_count(member).filter(|_| counted.is_some() || !member.is_primary()) {
+            let mut counted = if most > 0 { known.remove(&member.id) } else { None };
+            if (counted.is_some() || !member.is_primary())
+                && let Some(count) = find_count(member)
+            {
                 counted = Counted::new(view, member, count, orphaned, fewest).map(|new| new.follow(counted));
             }
             // The keys of a primary are counted anyway.
             counted.take_if(|counted| member.is_primary() && (counted.keys == 0 || counted.is_served));
+
             let explained = counted.as_ref().map_or(0, |counted| counted.keys.max(counted.surplus));
             if fewest > explained && may_keep_lost_keys(view, member) {
                 to_count.insert(member.id);
                 kept.insert(member.id, KeptKeys::Uncounted);
             }
+
             if let Some(mut counted) = counted {
-                kept.extend(counted.update(view, member, &mut to_count).map(|keys| (member.id, keys)));
+                if let Some(keys) = counted.update(view, member, &mut to_count) {
+                    kept.insert(member.id, keys);
+                }
                 self.nodes.insert(member.id, counted);
             }
         }
@@ -95,9 +103,12 @@ impl Counted {
         let own_slots = primary.cluster_nodes()?.owned_or_importing_slots();
         let foreign = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
         let slots = foreign.intersection(&view.coverage.covered);
+
         // A replica also has the orphaned keys of its primary.
-        let shared =
-            orphaned.get(&primary.id).filter(|_| primary.id != member.id).map_or(0, |found| found.keys);
+        let shared = match orphaned.get(&primary.id) {
+            Some(found) if primary.id != member.id => found.keys,
+            _ => 0,
+        };
         Some(Self {
             keys: sum_keys(count, &slots).saturating_sub(shared),
             slots,
@@ -130,8 +141,12 @@ impl Counted {
         if self.keys == 0 || self.is_served {
             return None;
         }
+
         let is_due = |at| view.polled_at.seconds_since(at) >= RECOUNT_SECONDS;
-        to_count.extend(is_due(self.counted_at).then_some(member.id));
+        if is_due(self.counted_at) {
+            to_count.insert(member.id);
+        }
+
         let owners = Vec::from_iter(view.owners().filter(|owner| !owner.slots.is_disjoint(&self.slots)));
         self.at_owners.retain(|id, _| owners.iter().any(|owner| owner.id == *id));
         for owner in &owners {
@@ -139,28 +154,42 @@ impl Counted {
                 let keys = sum_keys(count, &self.slots.intersection(&owner.slots));
                 self.at_owners.insert(owner.id, (keys, view.polled_at));
             }
-            to_count
-                .extend(self.at_owners.get(&owner.id).is_none_or(|(_, at)| is_due(*at)).then_some(owner.id));
+            if self.at_owners.get(&owner.id).is_none_or(|(_, at)| is_due(*at)) {
+                to_count.insert(owner.id);
+            }
         }
+
         let restores =
             owners.iter().map(|owner| owner.count_calls(&["restore"])).fold(0, u64::saturating_add);
         let read_at = owners.iter().filter_map(|owner| owner.snapshot.as_ref()?.command_stats_at).min();
         let is_read = read_at.is_none_or(|at| at >= self.found_at);
-        self.earlier_restores = self.earlier_restores.or(is_read.then_some(restores));
+        if is_read && self.earlier_restores.is_none() {
+            self.earlier_restores = Some(restores);
+        }
+
         if self.at_owners.len() < owners.len() {
             return Some(KeptKeys::Uncounted);
         }
+
         let keys_at_owners = self.at_owners.values().map(|(keys, _)| *keys).fold(0, u64::saturating_add);
         if keys_at_owners >= self.keys {
             // A restore leaves out the keys that clients have written again, so a later one need not have as many calls.
             self.is_served =
                 restores >= self.keys || self.earlier_restores.is_some_and(|calls| restores > calls);
-            if self.is_served || !is_read {
-                return (!self.is_served).then_some(KeptKeys::Uncounted);
+            if self.is_served {
+                return None;
+            }
+            if !is_read {
+                return Some(KeptKeys::Uncounted);
             }
         }
-        let (keys, slots, counted_at) = (self.keys, self.slots.clone(), self.counted_at);
-        Some(KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at })
+
+        Some(KeptKeys::Unserved {
+            keys: self.keys,
+            slots: self.slots.clone(),
+            keys_at_owners,
+            counted_at: self.counted_at,
+        })
     }
 }
 
@@ -168,7 +197,8 @@ impl Counted {
 fn bound_surplus(view: &ClusterView, replica: &Member) -> Option<(u64, u64)> {
     let primary = view.primary_of(replica).filter(|it| it.owns_slots() && it.is_followed_by(replica))?;
     let lag = primary.replication()?.offset?.abs_diff(replica.replication()?.offset?) / MIN_BYTES_PER_KEY;
-    let (own, keys) = (primary.keys()?, replica.keys()?);
+    let own = primary.keys()?;
+    let keys = replica.keys()?;
     Some((keys.saturating_sub(own).saturating_sub(lag), keys.saturating_add(lag).saturating_sub(own)))
 }
 

@@ -59,6 +59,7 @@ impl KeyCounts {
         if counts.is_cache {
             return Some(counts);
         }
+
         for database in &snapshot.databases {
             let lasting = database.keys.saturating_sub(database.expiring_keys);
             counts.without_ttl = counts.without_ttl.saturating_add(lasting);
@@ -126,6 +127,7 @@ impl DataLossTracker {
                 self.owners.insert(event.id, SlotOwner { holder, ..owner });
             }
         }
+
         for (index, member) in view.members.iter().enumerate() {
             self.update_owner(view, member, previous.snapshots.get(index).and_then(Option::as_deref));
         }
@@ -155,13 +157,19 @@ impl DataLossTracker {
             // The keys have left with the slots. How many it gets with others is not known.
             self.owners.remove(&member.id);
         }
+
         // A restarted old primary claims its slots for a moment, until its peers tell it about the new one.
         if member.slots.is_empty() || !view.is_voting_primary(member.id) {
             return;
         }
-        let total = member.count_shard_keys().filter(|_| !member.is_loading());
-        let (Some(snapshot), Some(total)) = (&member.snapshot, total) else { return };
+
+        if member.is_loading() {
+            return;
+        }
+        let Some(snapshot) = &member.snapshot else { return };
+        let Some(total) = member.count_shard_keys() else { return };
         let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
+
         let last = self.owners.remove(&member.id);
         let possible_loss = match &last {
             Some(last) => last.possible_loss(view, member, snapshot),
@@ -172,31 +180,33 @@ impl DataLossTracker {
                 cause: LossCause::Restart,
             }),
         };
-        // If it has loaded them, or had them as a replica, clients have deleted them since.
+
+        // Keys that the node has loaded, or had as a replica, are not lost: clients have deleted them since.
         let before = before.filter(|before| before.count_loaded_keys() == snapshot.count_loaded_keys());
-        let (held, as_replica) = match member.has_foreign_keys() {
-            true => (total, 0),
-            false => (
-                total.max(snapshot.count_loaded_keys().unwrap_or(0)),
-                before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys),
-            ),
-        };
+        let mut held = total;
+        let mut as_replica = 0;
+        if !member.has_foreign_keys() {
+            held = total.max(snapshot.count_loaded_keys().unwrap_or(0));
+            as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
+        }
         let new_loss = possible_loss.filter(|loss| {
             let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
             is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
         });
+
         let moved_in = last.as_ref().map_or(0, |last| last.count_moved_in(member, total));
         let open_loss = last.and_then(|last| last.loss);
         let open_loss = open_loss.filter(|loss| {
             is_most_lost(loss.keys_before, held.saturating_add_signed(moved_in.saturating_neg()))
         });
+
         let owner = SlotOwner {
             holder: Holder::Process(Process::from_snapshot(snapshot)),
             slots: member.slots.clone(),
             replied_at: view.polled_at,
             moved_in: if open_loss.is_some() { moved_in } else { 0 },
-            loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
             position: Position::from_member(member, view.polled_at),
+            loss: if keys.is_cache { None } else { open_loss.or(new_loss) },
             last_reply: LastReply::from_owner(view, member),
             keys,
             total,
@@ -211,10 +221,12 @@ fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOw
     if cause != LossCause::Restart {
         return 0;
     }
+
     let with_ttl =
         last.map(|last| last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add));
     // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
-    let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(with_ttl.filter(|_| total > 0)).unwrap_or(0);
+    let assumed = if total > 0 { with_ttl } else { None };
+    let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(assumed).unwrap_or(0);
     // The others that have expired since are new keys.
     let since = snapshot.unsigned("expired_keys").unwrap_or(0).min(with_ttl.unwrap_or(u64::MAX));
     at_load.saturating_add(since)
@@ -252,6 +264,7 @@ impl SlotOwner {
             Holder::PreviousPrimary(_) if self.last_reply.was_replicated_to(member, position) => return None,
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
+
         // One slot that has left meanwhile may have had all keys.
         let has_all_slots = self.slots.difference(&member.slots).is_empty();
         let keys_before = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));
@@ -298,7 +311,7 @@ pub(crate) fn update_key_histories(histories: &mut BTreeMap<NodeId, KeyHistory>,
 
 /// Number of keys of a member; `None` while it is loading its data set, because it then has only a part of them.
 fn count_keys(member: &Member) -> Option<u64> {
-    member.keys().filter(|_| !member.is_loading())
+    if member.is_loading() { None } else { member.keys() }
 }
 
 /// The history of a node that now has `keys` keys.

@@ -28,7 +28,7 @@ const FAIL_MESSAGES: [&str; 2] = ["cluster_stats_messages_fail_sent", "cluster_s
 
 /// The counters of a node at one reply.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct HandoverReading {
     at: MonotonicTime,
     requests: u64,
     fail_messages: u64,
@@ -37,7 +37,7 @@ struct Reading {
     calls: Option<u64>,
 }
 
-impl Reading {
+impl HandoverReading {
     /// The counters of a process when it started; `None` if it does not report its uptime.
     fn from_start(snapshot: &NodeSnapshot, now: MonotonicTime) -> Option<Self> {
         let at = now.minus(Duration::from_secs(snapshot.uptime_seconds()?));
@@ -48,11 +48,11 @@ impl Reading {
 /// What the counters of one process show about handovers.
 #[derive(Clone, Debug, Default)]
 struct NodeCounters {
-    readings: Readings<Reading>,
+    readings: Readings<HandoverReading>,
     /// The reading before the last one.
-    previous: Option<Reading>,
+    previous: Option<HandoverReading>,
     /// The last reading before its latest request; `None` if there was no request since the counters began.
-    before_request: Option<Reading>,
+    before_request: Option<HandoverReading>,
     /// The last poll that showed a new message about a failed node.
     failure_seen_at: Option<MonotonicTime>,
 }
@@ -62,31 +62,35 @@ impl NodeCounters {
         let Some((snapshot, cluster)) = member.snapshot_with_info().zip(member.cluster_info()) else {
             return;
         };
+
         let continuity = self.readings.follow(snapshot);
         let before = match continuity {
             Continuity::Continued => self.readings.last().copied(),
             // A replica may take over before the first poll after its restart.
-            Continuity::Restarted => Reading::from_start(snapshot, at),
+            Continuity::Restarted => HandoverReading::from_start(snapshot, at),
             Continuity::Reset => None,
         };
+
         let earlier_calls =
             if continuity == Continuity::Reset { Some(0) } else { before.and_then(|it| it.calls) };
-        let now = Reading {
+        let now = HandoverReading {
             at,
             requests: cluster.count_handover_requests(),
             fail_messages: cluster.sum_lines(&FAIL_MESSAGES),
             calls: count_calls(snapshot).or(earlier_calls),
         };
         self.readings.add(snapshot, at, now, Window::PREVIOUS);
+
         if continuity != Continuity::Continued {
             self.before_request = None;
         }
         self.previous = before;
+
         let Some(before) = before else { return };
-        if measure_growth(now.requests, before.requests) > Some(0) {
+        if measure_growth(now.requests, before.requests).is_some_and(|new| new > 0) {
             self.before_request = Some(before);
         }
-        if measure_growth(now.fail_messages, before.fail_messages) > Some(0) {
+        if measure_growth(now.fail_messages, before.fail_messages).is_some_and(|new| new > 0) {
             self.failure_seen_at = Some(at);
         }
     }
@@ -95,8 +99,11 @@ impl NodeCounters {
 /// The calls of `CLUSTER FAILOVER` that a node has accepted; `None` unless this poll has read them. They are always 0 on servers
 /// that do not count subcommands.
 fn count_calls(snapshot: &NodeSnapshot) -> Option<u64> {
-    let is_current = snapshot.command_stats_at == Some(snapshot.queried_at);
-    let counts = snapshot.command_counts.as_ref().filter(|_| is_current)?;
+    if snapshot.command_stats_at != Some(snapshot.queried_at) {
+        return None;
+    }
+
+    let counts = snapshot.command_counts.as_ref()?;
     Some(counts.find("cluster|failover").unwrap_or_default().count_successes())
 }
 
@@ -122,6 +129,7 @@ impl HandoverTracker {
             view.member(old).and_then(Member::snapshot_with_info).and_then(NodeSnapshot::uptime_seconds);
         let elapsed = view.polled_at.seconds_since(last.polled_at);
         let has_ended = uptime.is_none_or(|uptime| uptime as f64 <= elapsed);
+
         if let Some(node) = self.nodes.get_mut(&new)
             && has_ended
             && setting.is_some_and(|words| words.contains("failover"))
@@ -142,6 +150,7 @@ impl HandoverTracker {
         new: NodeId,
     ) -> bool {
         let Some((before, now)) = last.member(old).zip(view.member(old)) else { return false };
+
         // A node that has failed since then does not know of its new role.
         let has_failed_as_primary = now.is_failed && now.primary != Some(new);
         // Between slow polls, a primary can fail, be replaced and return.
@@ -164,11 +173,13 @@ impl HandoverTracker {
             (view.polled_at.duration_since(seen_at) > interval.mul_f64(MAX_WAIT)).then_some(false);
         let member = view.member(new).filter(|member| member.is_up());
         let Some(snapshot) = member.and_then(Member::snapshot_with_info) else { return undecided };
+
         // Its peers can show the promotion in a poll in which it has replied just before.
         let role = snapshot.replication.as_ref().map(|replication| replication.role);
         if seen_at == view.polled_at && matches!(role, Ok(Role::Replica)) {
             return undecided;
         }
+
         let earliest = seen_at.minus(interval.mul_f64(MAX_REQUEST_AGE));
         let before = self.nodes.get(&new).and_then(|node| node.before_request);
         let calls_before = before.filter(|it| (earliest..=seen_at).contains(&it.at)).and_then(|it| it.calls);

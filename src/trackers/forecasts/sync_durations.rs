@@ -47,6 +47,7 @@ impl SyncDurations {
     fn update_replica(&mut self, view: &ClusterView, replica: &Member) -> Option<()> {
         let link = replica.link()?;
         let known = self.running.remove(&replica.id);
+
         if link.sync_in_progress {
             let primary = view.primary_of(replica)?;
             let attempt = (primary.id, primary.info()?.unsigned("sync_full")?);
@@ -55,7 +56,8 @@ impl SyncDurations {
             let seconds = view.polled_at.seconds_since(since);
             self.running.insert(replica.id, RunningSync { attempt, since, seconds });
         } else if link.up {
-            let (sync, size) = (known?, replica.info()?.unsigned("used_memory")?);
+            let sync = known?;
+            let size = replica.info()?.unsigned("used_memory")?;
             self.finished.retain(|id, _| view.member(*id).is_some());
             self.finished.extend([replica.id, sync.attempt.0].map(|id| (id, (sync.seconds, size))));
         }

@@ -71,25 +71,33 @@ impl ForecastTracker {
         write_rates: &[Option<f64>],
     ) -> Arc<[Forecast]> {
         self.syncs.update(view);
+
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
         // Rounded, because polls start a little early or late.
         let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
         let is_sample = due > self.samples;
         if is_sample {
-            let missed = due - std::mem::replace(&mut self.samples, due) - 1;
+            let missed = due - self.samples - 1;
+            self.samples = due;
             self.resources.retain(|(id, _), _| missed <= MAX_MISSED && view.member(*id).is_some());
             for history in self.resources.values_mut() {
-                (0..missed).for_each(|_| history.skip_sample());
+                for _ in 0..missed {
+                    history.skip_sample();
+                }
             }
         }
+
         // Stored samples give a forecast as soon as the usage is known again. Rates take some polls.
         let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
         if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
             self.set_usage(view, measure_usage(view, limits, loads, write_rates, &self.syncs));
             if is_sample {
-                self.resources.values_mut().for_each(|history| history.add_sample());
+                for history in self.resources.values_mut() {
+                    history.add_sample();
+                }
                 self.buffers.add_sample(view);
             }
+
             let mut forecasts = self.forecast(view);
             self.name_growing_buffers(&mut forecasts, &Hosts::new(view, limits), view);
             self.forecasts = forecasts.into();
@@ -109,8 +117,11 @@ impl ForecastTracker {
     }
 
     fn forecast(&mut self, view: &ClusterView) -> Vec<Forecast> {
-        let mut forecasts =
-            Vec::from_iter(self.resources.values_mut().filter_map(|history| history.forecast()));
+        let mut forecasts = Vec::new();
+        for history in self.resources.values_mut() {
+            forecasts.extend(history.forecast());
+        }
+
         forecasts.retain_mut(|forecast| {
             let resource = forecast.usage.resource;
             let concerns_replicas = matches!(resource, Resource::HostMemory | Resource::Connections);
@@ -122,6 +133,7 @@ impl ForecastTracker {
                 forecast.trend.is_some_and(|trend| self.grows_alone(view, member, resource, &trend));
             true
         });
+
         forecasts.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
         forecasts
     }
@@ -135,7 +147,9 @@ impl ForecastTracker {
             if !self.resources.get(&(id, resource)).is_some_and(|history| history.grows_by_buffers(&trend)) {
                 continue;
             }
-            let (mut nodes, mut kinds) = (hosts.nodes_of_machine(member).to_vec(), &BufferKind::ALL[..]);
+
+            let mut nodes = hosts.nodes_of_machine(member).to_vec();
+            let mut kinds = &BufferKind::ALL[..];
             if resource == Resource::Memory {
                 nodes.retain(|node| node.member.id == id);
                 kinds = &BufferKind::IN_MAXMEMORY;
@@ -159,7 +173,11 @@ impl ForecastTracker {
 impl ResourceHistory {
     fn skip_sample(&mut self) {
         self.used.add(None);
-        self.contents.iter_mut().flat_map(|both| both.iter_mut()).for_each(|series| series.add(None));
+        if let Some(contents) = &mut self.contents {
+            for series in contents.iter_mut() {
+                series.add(None);
+            }
+        }
     }
 
     /// Adds what was measured as a sample.
@@ -167,9 +185,9 @@ impl ResourceHistory {
         let Some(usage) = self.measured else { return self.skip_sample() };
         self.used.add(Some(usage.used));
         if let UsageDetail::Memory { buffers, keys } = usage.detail {
-            let contents = self.contents.get_or_insert_default();
-            contents[0].add(Some(buffers));
-            contents[1].add(Some(keys));
+            let [buffer_series, key_series] = &mut **self.contents.get_or_insert_default();
+            buffer_series.add(Some(buffers));
+            key_series.add(Some(keys));
         }
     }
 
@@ -181,8 +199,14 @@ impl ResourceHistory {
             let usage = Usage { used: self.used.recent_median(), ..usage };
             return Some(Forecast { usage, trend: None, cause: "writes", is_only_shard: false });
         }
+
         // Other checks report a limit that is reached.
-        let trend = trend.filter(|_| usage.used < usage.limit)?;
+        let is_below_limit = usage.used < usage.limit;
+        if !is_below_limit {
+            return None;
+        }
+
+        let trend = trend?;
         Some(Forecast {
             usage,
             trend: Some(trend),
@@ -192,13 +216,13 @@ impl ResourceHistory {
     }
 
     fn grows_by_buffers(&self, trend: &Trend) -> bool {
-        let growth = self.contents.as_ref().and_then(|contents| contents[0].growth_during(trend));
-        growth > Some(trend.per_second / 2.0)
+        let growth = self.contents.as_deref().and_then(|[buffers, _]| buffers.growth_during(trend));
+        growth.is_some_and(|growth| growth > trend.per_second / 2.0)
     }
 
     /// What explains at least half of the growth.
     fn find_cause(&self, usage: &Usage, trend: &Trend) -> &'static str {
-        let new_keys = self.contents.as_ref().and_then(|contents| contents[1].growth_during(trend));
+        let new_keys = self.contents.as_deref().and_then(|[_, keys]| keys.growth_during(trend));
         let half = trend.per_second / 2.0;
         match usage.detail {
             UsageDetail::None if usage.resource == Resource::MainThread => "more or slower commands",
@@ -206,7 +230,11 @@ impl ResourceHistory {
             UsageDetail::Seconds(_) if usage.resource == Resource::Backlog => "more writes",
             UsageDetail::Seconds(_) => "more writes or data",
             UsageDetail::Memory { .. } if self.grows_by_buffers(trend) => "buffers or scripts",
-            UsageDetail::Memory { keys, .. } if new_keys > Some(half * keys / usage.used) => "more keys",
+            UsageDetail::Memory { keys, .. }
+                if new_keys.is_some_and(|new| new > half * keys / usage.used) =>
+            {
+                "more keys"
+            }
             UsageDetail::Memory { .. } if usage.resource == Resource::Memory => "larger values",
             UsageDetail::Memory { .. } => "larger values or fragmentation",
         }

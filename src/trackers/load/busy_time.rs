@@ -20,7 +20,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// The counters that every poll reads.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Reading {
+pub(super) struct BusyReading {
     /// When the reply arrived. A busy server writes it long after the query was sent.
     pub(super) at: MonotonicTime,
     thread: Option<ThreadTime>,
@@ -28,7 +28,7 @@ pub(super) struct Reading {
     awaited_reads: u64,
 }
 
-impl Reading {
+impl BusyReading {
     /// `None` if the node has not replied.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
@@ -51,12 +51,15 @@ impl Reading {
         let (now, then) = self.thread.zip(earlier.thread)?;
         let share =
             |now: Option<f64>, then: Option<f64>| Some((span.growth(now?, then?)? / span.seconds).min(1.0));
-        let (cpu, elapsed) = (share(now.cpu, then.cpu), share(now.elapsed, then.elapsed));
+        let cpu = share(now.cpu, then.cpu);
+        let elapsed = share(now.elapsed, then.elapsed);
+
         // It has gone down in a reset that no other counter shows, and the CPU time would overstate the load.
         if elapsed.is_none() && now.elapsed.and(then.elapsed).is_some() {
             return None;
         }
-        let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads) > Some(0);
+
+        let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads).is_some_and(|reads| reads > 0);
         let share = match (elapsed, cpu) {
             (Some(elapsed), _) if has_spun => elapsed,
             // Asking the kernel which clients are ready takes CPU time, too.
@@ -70,7 +73,7 @@ impl Reading {
 /// The counters of a poll that has also read INFO commandstats.
 #[derive(Clone, Debug)]
 pub(super) struct CommandReading {
-    pub(super) reading: Reading,
+    pub(super) reading: BusyReading,
     pub(super) counters: Counters,
     /// Seconds that the last fork took.
     pub(super) fork_seconds: f64,
@@ -131,9 +134,12 @@ pub(super) struct Calls<'a> {
 
 impl CommandReading {
     /// `None` unless this poll has read INFO commandstats.
-    pub(super) fn from_snapshot(snapshot: &NodeSnapshot, reading: Reading) -> Option<Self> {
-        let is_new = snapshot.command_stats_at == Some(snapshot.queried_at);
-        let counts = snapshot.command_counts.as_ref().filter(|_| is_new)?;
+    pub(super) fn from_snapshot(snapshot: &NodeSnapshot, reading: BusyReading) -> Option<Self> {
+        if snapshot.command_stats_at != Some(snapshot.queried_at) {
+            return None;
+        }
+
+        let counts = snapshot.command_counts.as_ref()?;
         Some(Self {
             reading,
             counters: Counters(Counter::ALL.map(|field| snapshot.unsigned(field).unwrap_or(0))),
@@ -148,14 +154,15 @@ impl CommandReading {
         let commands = self.counts.iter_with(&earlier.counts);
         let mut all = Vec::with_capacity(commands.len());
         for (name, now, before) in commands {
-            let growth = [CallField::Calls, CallField::Micros]
-                .map(|field| span.growth(now.count(field), before.count(field)));
-            if let [Some(count @ 1..), Some(micros)] = growth
+            let growth = |field| span.growth(now.count(field), before.count(field));
+            if let Some(count @ 1..) = growth(CallField::Calls)
+                && let Some(micros) = growth(CallField::Micros)
                 && &**name != "exec"
             {
                 all.push(Calls { name, count: count as f64, seconds: micros as f64 / 1e6 });
             }
         }
+
         // The counter grows with each poll on servers that have it. A script has the time of its commands a second time.
         let main_thread =
             self.counters.growth_since(&earlier.counters, Counter::MainThreadMicros, span) / 1e6;

@@ -26,8 +26,10 @@ const MIN_SLOW: usize = 4;
 const MIN_SECONDS: f64 = 10.0;
 /// Probability of a row of fast replies, at the share of slow ones so far, below which the trouble is over.
 const MIN_CHANCE: f64 = 0.01;
-/// Seconds and queries without a slow reply after which nothing is reported, until the next one. It is less than the hold of `node_slow`.
-const MAX_QUIET: (f64, u64) = (40.0, 4);
+/// Seconds without a slow reply after which nothing is reported, until the next slow reply. It is less than the hold of `node_slow`.
+const MAX_QUIET_SECONDS: f64 = 40.0;
+/// The time without a slow reply must also have more than so many queries.
+const MAX_QUIET_QUERIES: u64 = 4;
 /// The usual time is the shortest within so many periods of so many seconds. So a longer path becomes usual within an hour.
 const PERIODS: usize = 6;
 const PERIOD_SECONDS: f64 = 600.0;
@@ -57,13 +59,21 @@ impl<'a> Surroundings<'a> {
     ) -> Self {
         let mut new =
             Self { view, limits, usual_of_peers: None, are_most_late: false, do_most_lose_packets: false };
-        let (mut late, mut losing, mut all) = (0, 0, 0);
+        let mut late = 0;
+        let mut losing = 0;
+        let mut all = 0;
+
         for (member, replies) in view.members.iter().zip(replies) {
-            losing += usize::from(replies.is_some_and(|it| it.lost != 0));
+            if replies.is_some_and(|it| it.lost != 0) {
+                losing += 1;
+            }
+
             let Some(usual) = replies.and_then(ReplyTimes::usual) else { continue };
             new.usual_of_peers = Some(usual.max(new.usual_of_peers.unwrap_or(0.0)));
             let Some(time) = member.snapshot.as_ref().and_then(|it| it.response_time) else { continue };
-            late += usize::from(new.is_late(time.as_secs_f64(), usual));
+            if new.is_late(time.as_secs_f64(), usual) {
+                late += 1;
+            }
             all += 1;
         }
         Self { are_most_late: late > 1 && 2 * late > all, do_most_lose_packets: 2 * losing > all, ..new }
@@ -116,20 +126,21 @@ impl ReplyTimes {
         surroundings: &Surroundings<'_>,
     ) -> Option<SlowReplies> {
         let snapshot = member.snapshot.as_deref()?;
-        let (at, seconds) = (
-            snapshot.queried_at,
-            measure_response(surroundings.view, snapshot).map(|time| time.as_secs_f64()),
-        );
+        let at = snapshot.queried_at;
         let is_missing = member.error_cause().is_some_and(ErrorCause::is_missing_reply)
             || matches!(member.query_error(), Some(QueryError::Busy(_)));
-        let seconds = seconds.filter(|_| !is_missing);
-        if let Some(time) = snapshot.response_time.filter(|_| !is_missing) {
+        let response = if is_missing { None } else { measure_response(surroundings.view, snapshot) };
+        let seconds = response.map(|time| time.as_secs_f64());
+        if !is_missing && let Some(time) = snapshot.response_time {
             self.learn(at, time.as_secs_f64(), busy, surroundings);
         }
+
         let usual = self.usual().or(surroundings.usual_of_peers).unwrap_or(0.0);
-        let concerns_node = self.add_wait(snapshot, busy >= Some(MIN_BUSY), surroundings);
+        let is_busy = busy.is_some_and(|share| share >= MIN_BUSY);
+        let concerns_node = self.add_wait(snapshot, is_busy, surroundings);
         let is_slow =
             concerns_node && seconds.map_or(is_missing, |seconds| surroundings.is_late(seconds, usual));
+
         self.queries += 1;
         self.slow.retain(|slow| self.queries - slow.query < WINDOW);
         if self.slow.is_empty() {
@@ -153,6 +164,7 @@ impl ReplyTimes {
                 self.lost.count_ones() >= MIN_LOST || self.lost.trailing_ones() >= MIN_SLOW as u32;
             return is_broken && !surroundings.do_most_lose_packets;
         }
+
         // The list of stalls has it already, together with those that no poll has met.
         let is_stall = snapshot.pings.sent > 0
             && wait.is_some_and(|it| {
@@ -168,6 +180,7 @@ impl ReplyTimes {
         if !is_fast && busy.map_or(is_first, |busy| busy >= MAX_USUAL_BUSY) {
             return;
         }
+
         match self.shortest.back_mut() {
             Some((start, shortest)) if at.seconds_since(*start) < PERIOD_SECONDS => {
                 *shortest = shortest.min(seconds);
@@ -180,20 +193,32 @@ impl ReplyTimes {
     }
 
     fn judge(&mut self, now: MonotonicTime, usual_seconds: f64, limits: &Limits) -> Option<SlowReplies> {
-        let (first, last, count) = (*self.slow.front()?, *self.slow.back()?, self.slow.len());
+        let first = *self.slow.front()?;
+        let last = *self.slow.back()?;
+        let count = self.slow.len();
         let fast_since = self.queries - last.query;
         let chance_of_slow = (count - 1) as f64 / (last.query - first.query + 1) as f64;
         if (1.0 - chance_of_slow).powi(fast_since as i32) < MIN_CHANCE && fast_since > 1 {
             self.slow.clear();
             return None;
         }
-        let times = Vec::from_iter(self.slow.iter().filter_map(|slow| slow.seconds));
-        let is_quiet = now.seconds_since(last.at) > MAX_QUIET.0 && fast_since > MAX_QUIET.1;
-        let needed = MIN_SLOW.max((limits.slow_replies_ratio * WINDOW as f64).round() as usize);
-        // One long stall has many missing replies and at most one slow one.
-        if count < needed || times.len() < 2 || last.at.seconds_since(first.at) < MIN_SECONDS || is_quiet {
+
+        let is_quiet = now.seconds_since(last.at) > MAX_QUIET_SECONDS && fast_since > MAX_QUIET_QUERIES;
+        if is_quiet {
             return None;
         }
+
+        let needed = MIN_SLOW.max((limits.slow_replies_ratio * WINDOW as f64).round() as usize);
+        if count < needed || last.at.seconds_since(first.at) < MIN_SECONDS {
+            return None;
+        }
+
+        // One long stall has many missing replies and at most one slow reply.
+        let times = Vec::from_iter(self.slow.iter().filter_map(|slow| slow.seconds));
+        if times.len() < 2 {
+            return None;
+        }
+
         let share = count as f64 / (self.queries - first.query + 1) as f64;
         Some(SlowReplies { share, seconds: lower_median(times)?, usual_seconds, since: self.slow_since })
     }

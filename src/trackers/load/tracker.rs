@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::busy_time::{CommandReading, Reading};
+use super::busy_time::{BusyReading, CommandReading};
 use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
 use super::slow_log::{Permission, SlowLogTracker};
-use super::stall_causes::Period;
+use super::stall_causes::{FoundStall, Period};
 use super::stalls::{RecentStalls, find_shortest_stall};
 use super::time_use::measure_time_use;
 use super::waits::Waits;
-use crate::counters::{Continuity, Readings, Window};
+use crate::counters::{Continuity, Readings, Span, Window};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -38,10 +38,10 @@ const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// One process of a node.
 #[derive(Clone, Debug, Default)]
-struct Process {
-    readings: Readings<Reading>,
+struct ProcessLoad {
+    readings: Readings<BusyReading>,
     command_readings: Readings<CommandReading>,
-    /// The next usual time use, and when it was measured.
+    /// The measurement that becomes the usual time use after [`USUAL_INTERVAL`], and its time.
     next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
     replies: ReplyTimes,
     waits: Waits,
@@ -58,7 +58,7 @@ struct Process {
 pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
     #[serde(skip)]
-    processes: BTreeMap<NodeId, Box<Process>>,
+    processes: BTreeMap<NodeId, Box<ProcessLoad>>,
     #[serde(skip)]
     slow_log_permission: Permission,
 }
@@ -73,10 +73,12 @@ impl LoadTracker {
     ) -> Vec<NodeLoad> {
         self.processes.retain(|id, _| view.member(*id).is_some());
         self.stalls.forget_old(view, limits);
+
         let replies = view.members.iter().map(|member| Some(&self.processes.get(&member.id)?.replies));
         let surroundings = Surroundings::new(view, replies, limits);
         // If no node replies, the exporter may have waited only for its own network.
         let is_blind = are_all_silent(view);
+
         let mut loads = Vec::with_capacity(view.members.len());
         for (member, clock) in view.members.iter().zip(clocks) {
             let process = self.processes.entry(member.id).or_default();
@@ -85,9 +87,11 @@ impl LoadTracker {
                 loads.push(NodeLoad::default());
                 continue;
             };
+
             process.follow_restart(snapshot);
             let usual = Duration::from_secs_f64(process.load.usual_response.unwrap_or(0.0));
             process.waits.add_query(view, snapshot, *clock, usual, member.owns_slots(), limits);
+
             process.load.forget_old_stalls(view.polled_at, limits);
             for stall in process.add_counters(member, snapshot, limits) {
                 process.load.count_stall(&stall);
@@ -95,21 +99,25 @@ impl LoadTracker {
                     stall.seconds >= limits.node_response_seconds || stall.command().is_some();
                 self.stalls.add(stall, limits);
             }
+
             let busy = process.load.busy.map(|busy| busy.share);
             if !is_blind {
                 process.load.slow_replies = process.replies.add_query(member, busy, &surroundings);
                 process.load.usual_response = process.replies.usual();
-                process.judge(snapshot.queried_at, limits);
+                process.update_saturation(snapshot.queried_at, limits);
             }
+
             process.slow_log.update(
                 snapshot,
                 view.wall_clock,
                 &mut self.slow_log_permission,
                 &mut process.load,
             );
-            if std::mem::take(&mut process.has_new_slow_log) {
+            if process.has_new_slow_log {
+                process.has_new_slow_log = false;
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
             }
+
             loads.push(if member.info().is_some() { process.load.clone() } else { NodeLoad::default() });
             process.load.needs_slow_log = false;
             process.load.new_stalls.clear();
@@ -128,16 +136,18 @@ impl LoadTracker {
     }
 }
 
-impl Process {
+impl ProcessLoad {
     /// Forgets what another process has done. Loading data keeps a thread busy by design, so that time is forgotten, too.
     fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
         let is_restarted = snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted;
         if is_restarted || snapshot.is_loading() {
             let old = std::mem::take(self);
-            (self.load.stall_totals, self.slow_log, self.readings) =
-                (old.load.stall_totals, old.slow_log, old.readings);
+            self.load.stall_totals = old.load.stall_totals;
+            self.slow_log = old.slow_log;
+            self.readings = old.readings;
             self.readings.clear();
         }
+
         if is_restarted {
             self.slow_log.follow_restart();
         }
@@ -147,83 +157,102 @@ impl Process {
     fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
         let mut stalls = Vec::new();
         for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
-            let (label, cause, seconds) = (Arc::clone(&member.label), StallCause::Unknown, wait.seconds());
-            let (after, before) = (wait.start, wait.end);
-            stalls.push(Stall { node: member.id, label, cause, seconds, after, before, lacked_cpu: false });
+            stalls.push(Stall {
+                node: member.id,
+                label: Arc::clone(&member.label),
+                cause: StallCause::Unknown,
+                seconds: wait.seconds(),
+                after: wait.start,
+                before: wait.end,
+                lacked_cpu: false,
+            });
         }
         stalls
     }
 
     /// Adds the counters in a reply, and returns the stalls that they show.
     fn add_counters(&mut self, member: &Member, snapshot: &NodeSnapshot, limits: &Limits) -> Vec<Stall> {
-        let Some(reading) = Reading::from_snapshot(snapshot).filter(|_| !snapshot.is_loading()) else {
+        if snapshot.is_loading() {
             return Vec::new();
-        };
+        }
+        let Some(reading) = BusyReading::from_snapshot(snapshot) else { return Vec::new() };
+
         self.readings.add(snapshot, reading.at, reading, WINDOW);
         let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
         self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
+
         self.command_readings.follow(snapshot);
         if snapshot.command_counts.is_none() {
             return self.take_unexplained_stalls(member);
         }
+
         let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
         self.load.stall_totals.get_or_insert_default();
         let step = self.command_readings.add(snapshot, reading.at, now.clone(), WINDOW);
-        if let Some((span, first)) =
-            self.command_readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS)
-        {
-            self.load.time_use = Some(Arc::new(measure_time_use(&now, first, span)));
-        }
-        // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
-        if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
-            && reading.has_only_cpu_time()
-        {
-            busy.share = busy.share.max(time.total()).min(1.0);
-        }
+        self.update_time_use(&now);
+
         let Some((span, last)) = step.filter(|(span, _)| !span.was_reset) else {
             self.load.needs_slow_log = now.has_slow_command(limits.node_response_seconds);
             return self.take_unexplained_stalls(member);
         };
+
         let waits = std::mem::take(&mut self.waits.decided);
-        let (calm, shortest) = (self.calm_use.as_deref(), find_shortest_stall(limits));
-        let has_aof = !waits.is_empty() && snapshot.unsigned("aof_enabled") == Some(1);
         let period = Period {
             now: &now,
             last: &last,
             span,
-            calm,
-            has_aof,
-            shortest,
+            calm: self.calm_use.as_deref(),
+            has_aof: !waits.is_empty() && snapshot.unsigned("aof_enabled") == Some(1),
+            shortest: find_shortest_stall(limits),
             shortest_alone: limits.node_response_seconds,
         };
-        let (found, mut stalls) = (period.find_stalls(&waits), Vec::new());
-        let explained = found.iter().filter(|it| it.0 != StallCause::Unknown).map(|it| it.1).sum();
-        for (cause, seconds, before) in found {
-            let (label, lacked_cpu) = (Arc::clone(&member.label), period.has_lacked_cpu(&cause, explained));
-            stalls.push(Stall {
-                node: member.id,
-                label,
-                cause,
-                seconds,
-                after: last.reading.at,
-                before,
-                lacked_cpu,
-            });
-        }
-        let last_stall = stalls.last().or(self.load.stalls.last()).map(|stall| stall.before);
-        if last_stall <= self.command_readings.since_first().map(|(_, first)| first.reading.at) {
-            self.calm_use.clone_from(&self.load.time_use);
-        } else if stalls.is_empty() && span.seconds >= MIN_SECONDS {
-            self.calm_use = Some(Arc::new(measure_time_use(&now, &last, span)));
-        }
+        let stalls = describe_stalls(member, &period, period.find_stalls(&waits));
+        self.update_calm_use(&stalls, &now, &last, span);
         stalls
     }
 
+    /// Measures what the main thread has spent its time on within [`WINDOW`].
+    fn update_time_use(&mut self, now: &CommandReading) {
+        if let Some((span, first)) = self.command_readings.since_first()
+            && span.seconds >= MIN_SECONDS
+        {
+            self.load.time_use = Some(Arc::new(measure_time_use(now, first, span)));
+        }
+
+        // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
+        if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
+            && now.reading.has_only_cpu_time()
+        {
+            busy.share = busy.share.max(time.total()).min(1.0);
+        }
+    }
+
+    /// Remembers the time use of the whole window if it has no stall, or else that of the last `span` if it has none.
+    fn update_calm_use(
+        &mut self,
+        new_stalls: &[Stall],
+        now: &CommandReading,
+        last: &CommandReading,
+        span: Span,
+    ) {
+        let last_stall = new_stalls.last().or(self.load.stalls.last());
+        let window_start = self.command_readings.since_first().map(|(_, first)| first.reading.at);
+        let is_window_calm =
+            last_stall.is_none_or(|stall| window_start.is_some_and(|start| stall.before <= start));
+
+        if is_window_calm {
+            self.calm_use.clone_from(&self.load.time_use);
+        } else if new_stalls.is_empty() && span.seconds >= MIN_SECONDS {
+            self.calm_use = Some(Arc::new(measure_time_use(now, last, span)));
+        }
+    }
+
     /// Decides whether the node is saturated, and what is usual for it.
-    fn judge(&mut self, now: MonotonicTime, limits: &Limits) {
+    fn update_saturation(&mut self, now: MonotonicTime, limits: &Limits) {
         let load = &mut self.load;
         let limit = find_busy_limit(load, limits);
         load.is_saturated = is_saturated(load, limit);
+
         if load.is_saturated || load.slow_replies.is_some() {
             if self.slow_log_due_at <= now {
                 self.slow_log_due_at = now.plus(SLOW_LOG_INTERVAL);
@@ -231,6 +260,7 @@ impl Process {
             }
             return;
         }
+
         let is_due = self.next_usual.as_ref().is_none_or(|(_, at)| now.seconds_since(*at) >= USUAL_INTERVAL);
         let time_use = load.time_use.clone().filter(|time| time.total() < limit && self.replies.is_calm());
         if is_due && let Some(time_use) = time_use {
@@ -238,4 +268,25 @@ impl Process {
             load.usual_time_use = Some(older.map_or(time_use, |(older, _)| older));
         }
     }
+}
+
+/// Completes the stalls of a period with their node, and with whether the node lacked a CPU.
+fn describe_stalls(member: &Member, period: &Period<'_>, found: Vec<FoundStall>) -> Vec<Stall> {
+    let with_cause = found.iter().filter(|stall| stall.cause != StallCause::Unknown);
+    let explained_seconds = with_cause.map(|stall| stall.seconds).sum();
+
+    let mut stalls = Vec::new();
+    for FoundStall { cause, seconds, latest_end } in found {
+        let lacked_cpu = period.has_lacked_cpu(&cause, explained_seconds);
+        stalls.push(Stall {
+            node: member.id,
+            label: Arc::clone(&member.label),
+            cause,
+            seconds,
+            after: period.last.reading.at,
+            before: latest_end,
+            lacked_cpu,
+        });
+    }
+    stalls
 }

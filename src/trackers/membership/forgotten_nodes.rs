@@ -29,7 +29,9 @@ impl ForgottenNodes {
     /// Compares a view with that of the `last` poll.
     pub(crate) fn update(&mut self, view: &ClusterView, last: &ClusterView) {
         let (Some(table), Some(before)) = (&view.reference_table, &last.reference_table) else { return };
-        let (Self { forgotten_at, returned_at }, now) = (self, view.polled_at);
+        let Self { forgotten_at, returned_at } = self;
+        let now = view.polled_at;
+
         if table.fingerprint != before.fingerprint {
             let gone = before
                 .rows
@@ -39,6 +41,7 @@ impl ForgottenNodes {
                 forgotten_at.entry(row.id).or_insert(now);
             }
         }
+
         forgotten_at.retain(|_, since| now.seconds_since(*since) < MAX_ABSENCE);
         for (id, since) in forgotten_at.iter() {
             let is_back = before.row(*id).is_none() && table.row(*id).is_some();

@@ -44,6 +44,7 @@ impl HitRateTracker {
         if !view.has_reply() {
             return BTreeMap::new();
         }
+
         let last = previous.view.as_deref();
         let shards = group_by(&view.members, |member| &member.shard);
         // A shard without an id gets another name when the node that it is named after leaves.
@@ -56,9 +57,11 @@ impl HitRateTracker {
             }
         }
         self.shards.retain(|name, _| shards.contains_key(name));
+
         let seconds = last.map_or(0.0, |last| view.polled_at.seconds_since(last.polled_at).max(0.0) as f32);
         for (name, members) in shards {
-            let (mut sum, mut primary) = (Counts { seconds, ..Counts::default() }, None::<Node<'_>>);
+            let mut sum = Counts { seconds, ..Counts::default() };
+            let mut primary = None::<Node<'_>>;
             for node in members.iter().filter_map(|member| view.replying_node(member.id)) {
                 let Some(counts) = count_since_last_reply(node, previous) else { continue };
                 sum = sum.plus(counts);
@@ -68,6 +71,7 @@ impl HitRateTracker {
                     primary = Some(node);
                 }
             }
+
             let ended =
                 self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, primary, view.polled_at);
             self.events.extend(ended.map(Event::KeysEvicted));
@@ -78,8 +82,14 @@ impl HitRateTracker {
 
 /// `None` if the node has no earlier reply of the same process.
 fn count_since_last_reply(node: Node<'_>, previous: &PreviousPoll) -> Option<Counts> {
-    let count = |field| previous.growth_since_reset(node.index, node.snapshot, |it| it.unsigned(field));
-    let [hits, misses, evicted] =
-        ["keyspace_hits", "keyspace_misses", "evicted_keys"].map(|field| Some(count(field)?.0 as f32));
-    Some(Counts { seconds: 0.0, hits: hits.unwrap_or(0.0), misses: misses.unwrap_or(0.0), evicted: evicted? })
+    let count = |field| {
+        let (growth, _) = previous.growth_since_reset(node.index, node.snapshot, |it| it.unsigned(field))?;
+        Some(growth as f32)
+    };
+    Some(Counts {
+        seconds: 0.0,
+        hits: count("keyspace_hits").unwrap_or(0.0),
+        misses: count("keyspace_misses").unwrap_or(0.0),
+        evicted: count("evicted_keys")?,
+    })
 }

@@ -51,7 +51,7 @@ pub(super) struct Refusal {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Counts {
+struct MigrateCounts {
     commands: Option<Arc<CommandCounts>>,
     errors: ErrorCounts,
 }
@@ -59,8 +59,8 @@ struct Counts {
 /// The counts of two readings.
 struct Growth<'a> {
     span: Span,
-    now: &'a Counts,
-    before: &'a Counts,
+    now: &'a MigrateCounts,
+    before: &'a MigrateCounts,
 }
 
 /// The counters of one command in two readings.
@@ -82,8 +82,12 @@ impl CallGrowth {
 
 impl Growth<'_> {
     fn find_calls(&self, command: &str) -> CallGrowth {
-        let [now, before] = [self.now, self.before].map(|counts| counts.commands.as_ref()?.find(command));
-        CallGrowth { span: self.span, now: now.unwrap_or_default(), before: before.unwrap_or_default() }
+        let find = |counts: &MigrateCounts| counts.commands.as_ref()?.find(command);
+        CallGrowth {
+            span: self.span,
+            now: find(self.now).unwrap_or_default(),
+            before: find(self.before).unwrap_or_default(),
+        }
     }
 
     fn count_errors(&self, code: &str) -> u64 {
@@ -110,7 +114,7 @@ impl Growth<'_> {
 /// What the readings of one node have shown. The times are those of polls.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeCalls {
-    readings: Readings<Counts>,
+    readings: Readings<MigrateCounts>,
     /// When the node was queried for the counts of the last reading.
     queried_at: Option<MonotonicTime>,
     pub(super) read_at: Option<MonotonicTime>,
@@ -132,28 +136,39 @@ impl NodeCalls {
     /// Adds a reply to INFO. It gives a reading unless its counts by command are those of an earlier poll.
     pub(super) fn update(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
         self.readings.follow(snapshot);
-        if self.queried_at.is_none() || snapshot.command_stats_at > self.queried_at {
+        let has_new_counts =
+            self.queried_at.is_none_or(|last| snapshot.command_stats_at.is_some_and(|at| at > last));
+        if has_new_counts {
             self.add_reading(snapshot, now);
         }
+
         let table_at = snapshot.cluster_nodes.as_ref().ok().map(|reply| reply.queried_at);
-        if let Some(failure) = self.failure.as_mut().filter(|_| table_at >= self.queried_at) {
+        let is_table_current =
+            self.queried_at.is_none_or(|counts_at| table_at.is_some_and(|at| at >= counts_at));
+        if is_table_current && let Some(failure) = &mut self.failure {
             failure.at.get_or_insert(now);
         }
     }
 
     fn add_reading(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
-        let counts =
-            Counts { commands: snapshot.command_counts.clone(), errors: snapshot.error_counts.clone() };
+        let counts = MigrateCounts {
+            commands: snapshot.command_counts.clone(),
+            errors: snapshot.error_counts.clone(),
+        };
         let previous = self.readings.add(snapshot, now, counts.clone(), Window::PREVIOUS);
         let previous = previous.filter(|(_, before)| before.commands.is_some() == counts.commands.is_some());
-        let after = self.read_at.replace(now).filter(|_| previous.is_some());
-        let (span, before) = previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, Counts::default()));
+        let after = if previous.is_some() { self.read_at } else { None };
+        let (span, before) =
+            previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, MigrateCounts::default()));
+
         self.queried_at = snapshot.command_stats_at;
+        self.read_at = Some(now);
         self.has_failure_counts = counts.commands.as_ref().is_some_and(|all| all.has_failures());
+
         let growth = Growth { span, now: &counts, before: &before };
         let migrate = growth.find_calls("migrate");
         let has_successes = migrate.count(CallField::Calls) > migrate.count(CallField::Failed);
-        self.succeeded_after = after.filter(|_| has_successes);
+        self.succeeded_after = if has_successes { after } else { None };
         if let Some(error) = growth.find_source_error(&migrate) {
             self.failure = Some(SourceFailure { error, after, has_successes, at: None });
         }
@@ -161,25 +176,29 @@ impl NodeCalls {
     }
 
     fn add_received_calls(&mut self, growth: &Growth<'_>, now: MonotonicTime) {
-        let [restore, select, auth] =
-            ["restore-asking", "select", "auth"].map(|name| growth.find_calls(name));
+        let restore = growth.find_calls("restore-asking");
+        let select = growth.find_calls("select");
+        let auth = growth.find_calls("auth");
+
         let has_run = restore.has(CallField::Failed);
         if has_run || restore.has(CallField::Rejected) {
             let codes = growth.now.errors.iter().filter(|(code, _)| growth.count_errors(code) > 0);
             let codes = codes.map(|(code, _)| to_public_code(code)).collect();
             self.refusal = Some(Refusal { at: now, has_run, codes });
         }
-        let is_reached = [&restore, &select]
-            .iter()
-            .any(|calls| calls.has(CallField::Calls) || calls.has(CallField::Rejected));
-        let lacks_login = select.has(CallField::Rejected) && growth.count_errors(NOAUTH) > 0;
-        for (seen_at, is_seen) in [
-            (&mut self.reached_at, is_reached),
-            (&mut self.failed_login_at, auth.has(CallField::Failed)),
-            (&mut self.missing_login_at, lacks_login),
-            (&mut self.missing_database_at, select.has(CallField::Failed)),
-        ] {
-            *seen_at = is_seen.then_some(now).or(*seen_at);
+
+        let has_arrived = |calls: &CallGrowth| calls.has(CallField::Calls) || calls.has(CallField::Rejected);
+        if has_arrived(&restore) || has_arrived(&select) {
+            self.reached_at = Some(now);
+        }
+        if auth.has(CallField::Failed) {
+            self.failed_login_at = Some(now);
+        }
+        if select.has(CallField::Rejected) && growth.count_errors(NOAUTH) > 0 {
+            self.missing_login_at = Some(now);
+        }
+        if select.has(CallField::Failed) {
+            self.missing_database_at = Some(now);
         }
     }
 }

@@ -26,12 +26,15 @@ pub struct Contents {
 impl Contents {
     /// `None` if the node does not report its memory or its keys.
     pub fn from_node(node: Node<'_>) -> Option<Self> {
-        let (used, (keys, expiring)) = (node.unsigned("used_memory")?, node.snapshot.count_keys()?);
+        let used = node.unsigned("used_memory")?;
+        let (keys, expiring) = node.snapshot.count_keys()?;
+
         let policy = node.maxmemory().and(node.text("maxmemory_policy"));
         let policy = policy.filter(|policy| Eviction::parse(policy) == Eviction::KeysWithTtl);
         let buffers = node.sum_buffers(&BufferKind::ALL).min(used);
         let size = used as f64 - (used - buffers) as f64 * policy.map_or(0.0, |it| node.evictable_share(it));
-        let (at, keys_without_ttl) = (node.snapshot.queried_at, keys.saturating_sub(expiring));
+        let at = node.snapshot.queried_at;
+        let keys_without_ttl = keys.saturating_sub(expiring);
         Some(Self { at, used, buffers, keys, keys_without_ttl, size })
     }
 }
@@ -50,6 +53,7 @@ impl MemoryGrowth {
             *self = Self::default();
             return;
         }
+
         let Some(now) = Contents::from_node(node) else { return };
         let lowest = self.lowest.get_or_insert(now);
         if now.size > lowest.size * STEP {
@@ -57,6 +61,7 @@ impl MemoryGrowth {
         } else if now.size <= lowest.size {
             *lowest = now;
         }
+
         self.before
             .take_if(|(old, at)| now.size < old.size * STEP.sqrt() || now.at.seconds_since(*at) > MAX_AGE);
     }

@@ -24,19 +24,19 @@ pub(crate) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
     replicas: BTreeMap<NodeId, ReplicaState>,
     #[serde(skip)]
-    counters: BTreeMap<NodeId, Readings<Reading>>,
+    counters: BTreeMap<NodeId, Readings<SyncReading>>,
 }
 
 /// The counters of a node in one poll; `None` if it does not report one.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct SyncReading {
     polled_at: MonotonicTime,
     full_syncs: Option<u64>,
     refused_partial_syncs: Option<u64>,
     buffer_disconnections: Option<u64>,
 }
 
-impl Reading {
+impl SyncReading {
     /// The counters with which a new process began, and the time since the last reply before it. Its replicas may have synced before
     /// its first poll.
     fn before_start(restart: &Restart) -> (Span, Self) {
@@ -103,6 +103,7 @@ impl FullSyncTracker {
         for member in &view.members {
             self.add_counters(view, previous, member, new.iter().find(|restart| restart.node == member.id));
         }
+
         for member in view.members.iter().filter(|member| member.is_link_up()) {
             // In the poll that shows its new primary, the link may still be that to the old one. A primary that does not reply
             // shows the full sync later.
@@ -113,6 +114,7 @@ impl FullSyncTracker {
                 replica.new_since = None;
             }
         }
+
         self.counters.retain(|id, _| view.member(*id).is_some());
         self.replicas.retain(|id, _| view.member(*id).is_some());
         self.full_syncs.retain(|resync| view.polled_at.seconds_since(resync.seen_at) < MAX_SYNC_AGE);
@@ -127,7 +129,8 @@ impl FullSyncTracker {
         }
         for follower in view.followers(restart.node) {
             if let Some(replica) = self.replicas.get_mut(&follower.id) {
-                (replica.new_since, replica.is_restarted) = (Some(view.polled_at), false);
+                replica.new_since = Some(view.polled_at);
+                replica.is_restarted = false;
             }
         }
     }
@@ -140,33 +143,43 @@ impl FullSyncTracker {
         restart: Option<&Restart>,
     ) {
         let Some(snapshot) = member.snapshot_with_info() else { return };
-        let now = Reading {
+        let now = SyncReading {
             polled_at: view.polled_at,
             full_syncs: snapshot.unsigned("sync_full"),
             refused_partial_syncs: snapshot.unsigned("sync_partial_err"),
             buffer_disconnections: snapshot.unsigned("client_output_buffer_limit_disconnections"),
         };
+
         let readings = self.counters.entry(member.id).or_default();
         let step = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS);
-        let Some((span, before)) = step.or_else(|| Some(Reading::before_start(restart?))) else { return };
-        let [all, refused, buffer_disconnections] = [
-            now.full_syncs.zip(before.full_syncs),
-            now.refused_partial_syncs.zip(before.refused_partial_syncs),
-            now.buffer_disconnections.zip(before.buffer_disconnections),
-        ]
-        .map(|pair| pair.map(|(now, before)| span.count(now, before)));
-        let (mut count, buffer_disconnections) = (all.unwrap_or(0), buffer_disconnections.unwrap_or(0));
-        if let Some((last, refused)) = previous.filter(|last| last.polled_at == before.polled_at).zip(refused)
+        let Some((span, before)) = step.or_else(|| Some(SyncReading::before_start(restart?))) else { return };
+
+        let growth = |now: Option<u64>, before: Option<u64>| Some(span.count(now?, before?));
+        let mut count = growth(now.full_syncs, before.full_syncs).unwrap_or(0);
+        let refused = growth(now.refused_partial_syncs, before.refused_partial_syncs);
+        let buffer_disconnections =
+            growth(now.buffer_disconnections, before.buffer_disconnections).unwrap_or(0);
+
+        if let Some(last) = previous
+            && last.polled_at == before.polled_at
+            && let Some(refused) = refused
             && count > refused
             && !view.followers(member.id).any(|replica| self.may_have_synced(view, last, replica))
         {
             count = refused;
         }
-        // After a longer silence, they need not be those of the last hour.
+
+        // After a longer silence of the node, the full syncs may be more than an hour old.
         if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
             let expected = self.count_expected(view, member, count);
-            let (seen_at, after, shard) = (view.polled_at, before.polled_at, member.shard.clone());
-            self.full_syncs.push(FullSyncs { seen_at, after, shard, count, expected, buffer_disconnections });
+            self.full_syncs.push(FullSyncs {
+                seen_at: view.polled_at,
+                after: before.polled_at,
+                shard: member.shard.clone(),
+                count,
+                expected,
+                buffer_disconnections,
+            });
         }
     }
 
@@ -187,26 +200,33 @@ impl FullSyncTracker {
         let Some(snapshot) = member.snapshot_with_info() else {
             return;
         };
-        let primary = member.primary.filter(|_| member.role == Some(Role::Replica));
+
+        let primary = if member.role == Some(Role::Replica) { member.primary } else { None };
         let replica = self.replicas.entry(member.id).or_default();
-        if replica.process.follow(snapshot) && replica.primary == primary {
+        let is_same_process = replica.process.follow(snapshot);
+        if is_same_process && replica.primary == primary {
             return;
         }
+
         replica.is_restarted = replica.primary == primary;
         if !replica.is_restarted {
             // Roles change in each rolling restart, but not when a replica crashes.
             replica.restart_explained_at = None;
         }
         replica.primary = primary;
-        replica.new_since = previous.and(primary).map(|_| view.polled_at);
+        replica.new_since = if previous.is_some() && primary.is_some() { Some(view.polled_at) } else { None };
+
         // If the primary replied later than the replica, the previous poll already counted the full sync.
         let (Some(last), Some(primary)) = (previous, primary.and_then(|id| view.member(id))) else {
             return;
         };
         let mut counted = self.full_syncs.iter_mut().filter(|sync| sync.seen_at == last.polled_at);
-        if let Some(sync) = counted.find(|sync| sync.shard == primary.shard && sync.expected < sync.count)
-            && replica.explain_full_sync(view.polled_at)
-        {
+        let Some(sync) = counted.find(|sync| sync.shard == primary.shard && sync.expected < sync.count)
+        else {
+            return;
+        };
+        let is_explained = replica.explain_full_sync(view.polled_at);
+        if is_explained {
             sync.expected += 1;
         }
     }

@@ -16,7 +16,7 @@ const KEEPS_UP_SECONDS: f64 = 1.0;
 
 /// Where a replica is in the replication stream in one poll.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Position {
+pub(super) struct ReplicaPosition {
     at: MonotonicTime,
     /// The earliest time at which the offsets can have been read. A busy exporter gets a reply long after that.
     earliest: MonotonicTime,
@@ -29,7 +29,7 @@ pub(super) struct Position {
     delayed_fsyncs: Option<u64>,
 }
 
-impl Position {
+impl ReplicaPosition {
     /// `reply` is `None` if the replica does not reply.
     pub(super) fn new(
         applied: OffsetSample,
@@ -40,6 +40,7 @@ impl Position {
         let reply_seconds = |reply: &NodeSnapshot| Some(reply.response_time?.as_secs_f64());
         let written = applied.offset.saturating_add(lag);
         let received = reply.and_then(|reply| reply.unsigned("slave_read_repl_offset"));
+
         Self {
             at: applied.at,
             earliest: reply.map_or(applied.at, |reply| reply.queried_at),
@@ -53,10 +54,14 @@ impl Position {
 
     fn measure_rates_since(&self, earlier: &Self) -> Option<StreamRates> {
         let seconds = self.at.seconds_since(earlier.at);
+        if seconds < MIN_SECONDS {
+            return None;
+        }
+
         let rate = |now: u64, before: u64| now.saturating_sub(before) as f64 / seconds;
         let (received, before) =
             self.received.zip(earlier.received).unwrap_or((self.applied, earlier.applied));
-        (seconds >= MIN_SECONDS).then(|| StreamRates {
+        Some(StreamRates {
             written: rate(self.written, earlier.written),
             received: rate(received, before),
             applied: rate(self.applied, earlier.applied),
@@ -71,7 +76,7 @@ pub(super) struct ReplicaProgress {
     /// The first poll that showed the link up.
     linked_at: MonotonicTime,
     /// Oldest first.
-    positions: VecDeque<Position>,
+    positions: VecDeque<ReplicaPosition>,
     /// The oldest offset of the primary that the replica has not reached. It is kept when the primary's series has dropped it.
     first_missing: Option<OffsetSample>,
     is_after_link_loss: bool,
@@ -84,7 +89,7 @@ impl ReplicaProgress {
     }
 
     /// Adds the position of a poll, at which the lag is `age` seconds old.
-    pub(super) fn update(&mut self, now: Position, age: f64, primary: &OffsetSeries) -> LagDetails {
+    pub(super) fn update(&mut self, now: ReplicaPosition, age: f64, primary: &OffsetSeries) -> LagDetails {
         self.follow_history(&now, primary);
         let previous = self.positions.back().copied();
         while self.positions.get(1).is_some_and(|second| now.at.seconds_since(second.at) >= WINDOW_SECONDS) {
@@ -96,8 +101,10 @@ impl ReplicaProgress {
         let was_missing = self.first_missing.filter(|sample| sample.offset > now.applied);
         self.first_missing = was_missing.or_else(|| primary.first_after(now.applied));
         if age < KEEPS_UP_SECONDS && !primary.starts_after(now.applied) {
-            (self.is_after_link_loss, self.written_before) = (false, primary.rate());
+            self.is_after_link_loss = false;
+            self.written_before = primary.rate();
         }
+
         let missing_since = self.first_missing.map(|sample| sample.at.max(self.linked_at));
         let replies = self.positions.iter().filter_map(|position| position.replies);
         LagDetails {
@@ -113,21 +120,24 @@ impl ReplicaProgress {
             rates: now.measure_rates_since(&first),
             written_before: self.written_before,
             fastest_replies: replies.reduce(|one, other| (one.0.min(other.0), one.1.min(other.1))),
-            has_delayed_fsyncs: first.delayed_fsyncs.is_some() && now.delayed_fsyncs > first.delayed_fsyncs,
+            has_delayed_fsyncs: now
+                .delayed_fsyncs
+                .zip(first.delayed_fsyncs)
+                .is_some_and(|(now, first)| now > first),
         }
     }
 
     /// Starts again after a failover, and after a restart of the replica between two polls.
-    fn follow_history(&mut self, now: &Position, primary: &OffsetSeries) {
-        if self
-            .positions
-            .back()
-            .is_some_and(|last| self.replid != primary.replid || now.applied < last.applied)
+    fn follow_history(&mut self, now: &ReplicaPosition, primary: &OffsetSeries) {
+        if let Some(last) = self.positions.back()
+            && (self.replid != primary.replid || now.applied < last.applied)
         {
             *self = Self::after_link_loss();
         }
+
         if self.positions.is_empty() {
-            (self.replid, self.linked_at) = (primary.replid.clone(), now.at);
+            self.replid = primary.replid.clone();
+            self.linked_at = now.at;
         }
     }
 }

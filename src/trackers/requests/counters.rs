@@ -6,11 +6,11 @@ use super::attribution::measure_requests;
 use super::baseline::Baseline;
 use super::copied_keys::remove_lookups_of_copies;
 use super::facts::{CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, divide};
-use super::failing_redirects::{Activity, RedirectTracker};
+use super::failing_redirects::{RedirectRates, RedirectTracker};
 use super::ignored_commands::remove_ignored_errors;
 use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;
-use super::reading::{Processed, Reading};
+use super::reading::{Processed, RequestReading};
 use crate::counters::{Continuity, Readings, Span, Window};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::error_codes::WRONGPASS;
@@ -26,11 +26,11 @@ const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
 #[derive(Clone, Debug, Default)]
 pub(super) struct Counters {
     /// Those with counts by command, if the node reports them.
-    readings: Readings<Reading>,
+    readings: Readings<RequestReading>,
     /// The successful requests up to the last of them.
     counted: f64,
     /// The readings before a handover, and the successful requests per second then, until the next counts by command.
-    before_handover: Option<(Readings<Reading>, f64)>,
+    before_handover: Option<(Readings<RequestReading>, f64)>,
     has_missed_poll: bool,
     /// Those of every reply.
     processed: Readings<Processed>,
@@ -39,7 +39,7 @@ pub(super) struct Counters {
     /// The successful commands since the previous reply; `None` if this poll does not show them.
     pub(super) step: Option<Step>,
     /// What the node has done since the previous reply, and in the last seconds; `None` without a reply now.
-    pub(super) activity: Option<[Activity; 2]>,
+    pub(super) activity: Option<[RedirectRates; 2]>,
     pub(super) redirects: RedirectTracker,
     pub(super) requests: NodeRequests,
 }
@@ -49,29 +49,34 @@ impl Counters {
     pub(super) fn add_reply(
         &mut self,
         snapshot: &NodeSnapshot,
-        reading: &Reading,
+        reading: &RequestReading,
         baseline: &Baseline,
         limits: &Limits,
     ) {
         self.drop_outdated_readings(snapshot, reading);
         self.count_since_handover(snapshot, reading, baseline);
-        let (total, last_reply) =
-            (self.requests.successful_total, std::mem::replace(&mut self.replied_at, snapshot.queried_at));
+
+        let total = self.requests.successful_total;
+        let last_reply = std::mem::replace(&mut self.replied_at, snapshot.queried_at);
         let previous = self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             self.estimate_total(reading, snapshot.queried_at);
         } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
             self.add_reading(snapshot, reading, baseline, limits);
         }
+
         let seconds = snapshot.queried_at.seconds_since(last_reply);
         let rate = divide(self.requests.successful_total - total, seconds);
         self.requests.since_last_reply =
             (self.requests.recent.is_some() && seconds > 0.0).then_some((rate, seconds));
+
         let Some((span, previous)) = previous.filter(|(span, _)| span.seconds > 0.0) else { return };
         let processed = reading.processed.balance_requests_since(previous, span);
         self.step = self.poll_requests.estimate(processed, span.seconds, self.requests.latest.as_deref());
+
         let (window, first) = self.processed.since_first().unwrap_or((span, &previous));
-        let (spans, others) = ([(previous, span), (*first, window)], self.poll_requests.estimate_others());
+        let spans = [(previous, span), (*first, window)];
+        let others = self.poll_requests.estimate_others();
         self.activity = Some(
             spans.map(|(earlier, span)| reading.processed.measure_activity_since(earlier, span, others)),
         );
@@ -80,9 +85,13 @@ impl Counters {
     /// Forgets what only the previous poll has shown.
     pub(super) fn start_poll(&mut self) {
         let requests = &mut self.requests;
-        (requests.latest, requests.since_last_reply, requests.redirects) = (None, None, None);
+        requests.latest = None;
+        requests.since_last_reply = None;
+        requests.redirects = None;
+
         self.has_missed_poll = self.activity.is_none();
-        (self.step, self.activity) = (None, None);
+        self.step = None;
+        self.activity = None;
     }
 
     /// The successful requests per second. The last counts by command may be older than a fall, which INFO shows at once.
@@ -99,7 +108,7 @@ impl Counters {
     }
 
     /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
-    fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &Reading) {
+    fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &RequestReading) {
         let continuity = self.readings.follow(snapshot);
         let has_other_role = self
             .readings
@@ -111,14 +120,17 @@ impl Counters {
             let rate = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
             self.before_handover = Some((self.readings.clone(), rate));
         }
+
         if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
             self.readings.clear();
             self.processed.clear();
-            (self.requests.recent, self.requests.errors) = (None, None);
+            self.requests.recent = None;
+            self.requests.errors = None;
             self.poll_requests = PollRequests::default();
         } else if continuity == Continuity::Continued {
             return;
         }
+
         if self.before_handover.is_none() {
             self.counted = self.requests.successful_total;
         }
@@ -126,11 +138,17 @@ impl Counters {
 
     /// Counts the requests across a change of the role, as if the node had kept its role. Both nodes run each write of their shard,
     /// so the former primary counts all writes of that time, and each node counts its own reads.
-    fn count_since_handover(&mut self, snapshot: &NodeSnapshot, reading: &Reading, baseline: &Baseline) {
+    fn count_since_handover(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        reading: &RequestReading,
+        baseline: &Baseline,
+    ) {
         let Some((readings, rate)) = &self.before_handover else { return };
         let Some((span, last)) = readings.since_last(snapshot.queried_at) else { return };
         let mut now = reading.clone();
         now.processed.is_primary = last.processed.is_primary;
+
         let mut estimate = 0.0;
         if now.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             let most = if now.processed.is_primary { rate * span.seconds } else { f64::INFINITY };
@@ -140,11 +158,12 @@ impl Counters {
             self.counted += (rates.successful * span.seconds).round().max(0.0);
             self.before_handover = None;
         }
+
         self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate);
     }
 
     /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.
-    fn estimate_total(&mut self, reading: &Reading, at: MonotonicTime) {
+    fn estimate_total(&mut self, reading: &RequestReading, at: MonotonicTime) {
         let (Some((span, last)), Some(recent)) = (self.readings.since_last(at), &self.requests.recent) else {
             return;
         };
@@ -158,7 +177,7 @@ impl Counters {
     fn add_reading(
         &mut self,
         snapshot: &NodeSnapshot,
-        reading: &Reading,
+        reading: &RequestReading,
         baseline: &Baseline,
         limits: &Limits,
     ) {
@@ -166,15 +185,18 @@ impl Counters {
         else {
             return;
         };
+
         let measure_since = |earlier, span: Span| {
             let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
             remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
             remove_lookups_of_copies(&mut growth);
             measure_requests(&growth, &baseline.commands)
         };
+
         let latest = measure_since(&last, step);
         self.counted += (latest.successful * latest.seconds).round();
         self.requests.successful_total = self.requests.successful_total.max(self.counted);
+
         let first = self.readings.since_first().filter(|(window, _)| window.seconds > step.seconds);
         let recent = first.map_or_else(|| latest.clone(), |(window, first)| measure_since(first, window));
         self.requests.recent = Some(Arc::new(recent));

@@ -55,14 +55,18 @@ impl NodeRates<'_> {
     }
 
     fn rate_errors(&self) -> Option<(ErrorLevel, Failure)> {
-        let (rates, limits, new) = (self.rates, self.limits, &self.new_errors);
+        let rates = self.rates;
+        let limits = self.limits;
+        let new = &self.new_errors;
         let all = rates.sum_own_errors();
+
         // A command such as SUBSCRIBE may have run only before the first poll.
         let has_worked =
             |it: &&CommandRates| self.baseline.commands.contains_key(&*it.name) || it.has_ever_succeeded;
         let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
+
         // A share of all requests would be mostly old errors.
-        let named = broken.clone().filter(|_| new.sum < all / 2.0);
+        let named = if new.sum < all / 2.0 { broken.clone() } else { None };
         let Some(failure) = named.or_else(|| self.find_notable_share(new.sum, &new.commands)).or(broken)
         else {
             let failure = self
@@ -70,6 +74,7 @@ impl NodeRates<'_> {
                 .or_else(|| self.find_failing_command(rates.commands.iter()))?;
             return Some((ErrorLevel::Tolerated, failure));
         };
+
         let is_severe = rates.share(all) >= limits.failed_requests_critical_ratio
             && self.has_fallen_to(limits.fallen_requests_ratio)
             && (self.outside.has_paused_writes || self.do_errors_explain_fall());
@@ -99,9 +104,14 @@ impl NodeRates<'_> {
     /// Refused logins alone may be those of a forgotten client. Applications are locked out only if something is missing that was
     /// there before: their requests, their logins, their connections, or the requests that now come without a login.
     fn rate_logins(&self, is_lockout: bool) -> Option<ErrorLevel> {
-        let (rates, refused) = (self.rates, self.rates.refused_logins());
+        let rates = self.rates;
+        let refused = self.rates.refused_logins();
         let tolerated = self.is_frequent(refused).then_some(ErrorLevel::Tolerated);
-        let Some(usual) = self.usual.filter(|_| self.have_refused_logins_risen()) else { return tolerated };
+        let Some(usual) = self.usual else { return tolerated };
+        if !self.have_refused_logins_risen() {
+            return tolerated;
+        }
+
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
         let lacks_clients = self.level.clients <= FEWER_CLIENTS * usual.clients;
         let replaces_requests = rates.failed_with(NOAUTH) >= (usual.successful - rates.successful) / 2.0;
@@ -112,6 +122,7 @@ impl NodeRates<'_> {
         if is_lockout || (has_fallen && lacks_something && (is_most || self.has_fallen_to(COLLAPSED))) {
             return Some(ErrorLevel::Severe);
         }
+
         let is_notable = lacks_logins || (lacks_clients && self.has_fallen_to(0.5));
         tolerated.map(|level| if is_notable { ErrorLevel::Notable } else { level })
     }

@@ -24,7 +24,7 @@ const MIN_EXCESS_SHARE: f64 = 0.1;
 
 /// What a node did per second within some seconds.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Activity {
+pub(super) struct RedirectRates {
     pub(super) seconds: f64,
     /// The commands that it ran, or refused with an error that is no redirect.
     pub(super) handled: f64,
@@ -65,25 +65,31 @@ impl RedirectTracker {
     /// other nodes have handled in these two times; `None` if that is not known. A failure needs `min_rate` replies per second.
     pub(super) fn update(
         &mut self,
-        [step, recent]: [Activity; 2],
+        [step, recent]: [RedirectRates; 2],
         elsewhere: Option<[f64; 2]>,
         has_idle_migration: bool,
         min_rate: f64,
         now: MonotonicTime,
     ) -> Option<FailingRedirects> {
-        let [new_excess, excess] =
-            elsewhere.map_or([0.0; 2], |[new, all]| [step.moved - new, recent.moved - all]);
+        let new_excess = elsewhere.map_or(0.0, |[in_step, _]| step.moved - in_step);
+        let excess = elsewhere.map_or(0.0, |[_, in_recent]| recent.moved - in_recent);
         let is_excess = excess >= min_rate.max(MIN_EXCESS_SHARE * recent.moved);
         let moved = if is_excess { new_excess.max(0.0) } else { 0.0 };
+
         extend(&mut self.moved, moved, step.seconds, now);
-        if let Some(streak) = self.moved.as_mut().filter(|_| is_excess) {
+        if is_excess && let Some(streak) = &mut self.moved {
             streak.doubtful += (step.moved - moved) * step.seconds;
         }
+
         extend(&mut self.try_again, step.try_again, step.seconds, now);
-        let stalled = self.try_again.as_mut().filter(|_| has_idle_migration);
-        let stalled =
-            stalled.and_then(|streak| streak.report(TRYAGAIN, step.try_again, step.seconds, min_rate));
-        stalled.or_else(|| self.moved.as_mut()?.report(MOVED, moved, step.seconds, min_rate))
+        if has_idle_migration && let Some(streak) = &mut self.try_again {
+            let stalled = streak.report(TRYAGAIN, step.try_again, step.seconds, min_rate);
+            if stalled.is_some() {
+                return stalled;
+            }
+        }
+
+        self.moved.as_mut()?.report(MOVED, moved, step.seconds, min_rate)
     }
 }
 
@@ -93,10 +99,12 @@ fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTi
         streak.take_if(|streak| now.seconds_since(streak.until) >= MAX_PAUSE);
         return;
     }
+
     let since = now.minus(Duration::from_secs_f64(seconds));
     let streak =
         streak.get_or_insert(Streak { since, until: now, count: 0.0, doubtful: 0.0, is_reported: false });
-    (streak.until, streak.count) = (now, streak.count + rate * seconds);
+    streak.until = now;
+    streak.count += rate * seconds;
 }
 
 impl Streak {
@@ -113,7 +121,9 @@ impl Streak {
         if duration < MIN_SECONDS - 1.0 || (!self.is_reported && self.count < min_rate * duration) {
             return None;
         }
-        let is_new = !std::mem::replace(&mut self.is_reported, true);
+
+        let is_new = !self.is_reported;
+        self.is_reported = true;
         Some(FailingRedirects {
             code,
             since: self.since,

@@ -30,19 +30,24 @@ impl LockoutOnset {
 
     /// Adds a measurement, and returns whether both have happened at the same time.
     pub(super) fn update(&mut self, node: &NodeRates<'_>, now: MonotonicTime) -> bool {
-        let (have_refusals_risen, refused) = (node.have_refused_logins_risen(), node.rates.refused_logins());
+        let have_refusals_risen = node.have_refused_logins_risen();
+        let refused = node.rates.refused_logins();
         if have_refusals_risen {
             self.refused_since.get_or_insert(now);
         }
+
         if !node.have_requests_collapsed() {
+            self.busy_at = Some(now);
             // Clients wait between their attempts, so the refusals have ended only when requests succeed.
-            (self.busy_at, self.refused_since) =
-                (Some(now), self.refused_since.filter(|_| have_refusals_risen));
+            if !have_refusals_risen {
+                self.refused_since = None;
+            }
             if !node.has_fallen_to(node.limits.fallen_requests_ratio) {
                 self.refused_before = refused;
             }
             return false;
         }
+
         let Some((busy, since)) = self.busy_at.zip(self.refused_since) else { return false };
         let fall = node.usual.map_or(0.0, |usual| usual.successful - node.rates.successful);
         let replaces_requests = fall > 0.0 && refused - self.refused_before >= fall / 2.0;

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::attribution::measure_requests;
 use super::baseline::MAX_COMMANDS;
 use super::facts::{CommandRates, RequestRates, divide};
-use super::reading::Reading;
+use super::reading::RequestReading;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::CommandName;
@@ -56,7 +56,7 @@ struct Lifetime {
 }
 
 impl Lifetimes {
-    pub(super) fn add(&mut self, reading: &Reading) {
+    pub(super) fn add(&mut self, reading: &RequestReading) {
         for command in measure_requests(&reading.measure_lifetime(), &BTreeMap::new()).commands {
             let share =
                 if command.failed_calls >= MIN_FAILED_CALLS_OF_NODE { find_share(&command) } else { 0.0 };
@@ -79,7 +79,9 @@ impl NewErrors {
     /// Lowers the errors to at most so many per second.
     pub(super) fn limit_to(&mut self, most: f64) {
         self.sum = self.sum.min(most);
-        self.commands.iter_mut().for_each(|command| command.failed = command.failed.min(most));
+        for command in &mut self.commands {
+            command.failed = command.failed.min(most);
+        }
     }
 }
 
@@ -100,7 +102,7 @@ impl OldErrors {
     }
 
     /// Whether a reading is the first one with counts by command from a node of the first poll.
-    pub(super) fn take_unread(&mut self, id: NodeId, reading: &Reading) -> bool {
+    pub(super) fn take_unread(&mut self, id: NodeId, reading: &RequestReading) -> bool {
         reading.has_commands() && self.unread.as_mut().is_some_and(|unread| unread.remove(&id))
     }
 
@@ -124,13 +126,15 @@ impl OldErrors {
         now: MonotonicTime,
     ) -> NewErrors {
         let is_needed = |it: &&CommandRates| it.failed > 0.0 || it.failed_calls > 0.0 || it.name.is_script();
-        let (mut commands, mut old_calls) =
-            (Vec::from_iter(rates.commands.iter().filter(is_needed).cloned()), 0.0);
+        let mut commands = Vec::from_iter(rates.commands.iter().filter(is_needed).cloned());
+
+        let mut old_calls = 0.0;
         for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
             let Some(old) = self.shares.get_mut(&*command.name) else { continue };
             if working.contains_key(&*command.name) && find_share(command) >= ALWAYS {
                 continue;
             }
+
             if find_share(command) >= old.share / 2.0 {
                 old.seen_at = now;
             }
@@ -141,8 +145,10 @@ impl OldErrors {
                 command.successful += failed;
             }
         }
+
         // Each of the three may be too low: old calls may be no failed requests, and some errors belong to no certain command.
-        let (all, certain) = (rates.sum_own_errors(), commands.iter().map(|command| command.failed).sum());
+        let all = rates.sum_own_errors();
+        let certain = commands.iter().map(|command| command.failed).sum();
         let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
         NewErrors { sum, commands }
     }

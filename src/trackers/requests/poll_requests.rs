@@ -35,15 +35,19 @@ impl PollRequests {
         seconds: f64,
         latest: Option<&RequestRates>,
     ) -> Option<Step> {
-        let processed = processed + std::mem::replace(&mut self.early, processed.min(0.0));
+        let early = std::mem::replace(&mut self.early, processed.min(0.0));
+        let processed = processed + early;
         let usual_others = self.estimate_others();
         let estimate = (processed / seconds - usual_others).max(0.0);
+
         let rate = match (latest, self.known) {
             (Some(latest), known) => {
                 let exact = (latest.successful - latest.slot_lookups).max(0.0);
                 let others = latest.processed - exact;
-                (self.known, self.others) =
-                    (Some(exact), [others, if known.is_some() { self.others[0] } else { others }]);
+                let earlier_others = if known.is_some() { self.others[0] } else { others };
+                self.known = Some(exact);
+                self.others = [others, earlier_others];
+
                 let polls = latest.seconds / seconds;
                 if known.is_none() || polls < 1.5 {
                     exact
@@ -57,6 +61,7 @@ impl PollRequests {
             (None, Some(known)) if estimate <= 2.0 * known + MAX_JUMP => estimate,
             (None, _) => return None,
         };
+
         Some(Step { commands: (rate * seconds) as f32, seconds: seconds as f32 })
     }
 }

@@ -37,7 +37,8 @@ pub struct RateBeforeFault {
 impl RateBeforeFault {
     /// A rate that was not seen to change.
     pub(super) fn from_steady(rate: f64, measured_at: MonotonicTime) -> Self {
-        let (low, high) = (rate * (1.0 - MARGIN), rate * (1.0 + MARGIN));
+        let low = rate * (1.0 - MARGIN);
+        let high = rate * (1.0 + MARGIN);
         Self { low, likely: rate, high, request_share: 1.0, measured_at }
     }
 }
@@ -90,19 +91,23 @@ impl RecentRequests {
         if self.fault_at.is_some_and(|at| now.seconds_since(at) - seconds < DOUBTFUL_SECONDS - 1.0) {
             return;
         }
+
         match self.steps.back_mut().filter(|last| f64::from(last.seconds) < MIN_SECONDS) {
             Some(last) => {
                 *last = Step { commands: last.commands + step.commands, seconds: last.seconds + step.seconds }
             }
             None => self.steps.push_back(step),
         }
+
         while self.steps.iter().skip(1).map(|step| f64::from(step.seconds)).sum::<f64>()
             >= 2.0 * HALF_SECONDS + DOUBTFUL_SECONDS
         {
             self.steps.pop_front();
         }
+
         self.new_seconds += seconds;
-        (self.request_share, self.measured_at) = (request_share as f32, Some(now));
+        self.request_share = request_share as f32;
+        self.measured_at = Some(now);
     }
 
     /// `None` until some seconds were measured.
@@ -111,19 +116,24 @@ impl RecentRequests {
         let (recent, seconds) =
             join_steps(&mut steps, HALF_SECONDS).filter(|(_, seconds)| *seconds >= MIN_SECONDS)?;
         let earlier = join_steps(&mut steps, HALF_SECONDS).map_or(recent, |(rate, _)| rate);
-        let (mut low, mut high) = (recent.min(earlier), recent.max(earlier));
+
+        let mut low = recent.min(earlier);
+        let mut high = recent.max(earlier);
         let is_changing = has_changed(earlier, recent, seconds);
         let mut likely = if is_changing { recent } else { (recent + earlier) / 2.0 };
+
         let (last, seconds) = join_steps(&mut self.steps.iter().rev().copied(), MIN_SECONDS)?;
         let has_ended = last <= 0.0 && recent < earlier / 2.0;
         let has_jumped = has_ended || has_changed(likely, last, seconds);
         if is_changing || has_jumped {
             let next = (2.0 * last - recent).max(0.0);
-            (low, high) = (low.min(last).min(next), high.max(last).max(next));
+            low = low.min(last).min(next);
+            high = high.max(last).max(next);
         }
         if has_jumped {
             likely = last;
         }
+
         Some(RateBeforeFault {
             low: low * (1.0 - MARGIN),
             likely,
@@ -136,9 +146,11 @@ impl RecentRequests {
 
 /// Takes steps until they last so long. Returns their rate and their seconds; `None` without steps.
 fn join_steps(steps: &mut impl Iterator<Item = Step>, wanted: f64) -> Option<(f64, f64)> {
-    let (mut commands, mut seconds) = (0.0, 0.0);
+    let mut commands = 0.0;
+    let mut seconds = 0.0;
     for step in steps {
-        (commands, seconds) = (commands + f64::from(step.commands), seconds + f64::from(step.seconds));
+        commands += f64::from(step.commands);
+        seconds += f64::from(step.seconds);
         // Polls start slightly early or late.
         if seconds >= wanted - 0.5 {
             break;

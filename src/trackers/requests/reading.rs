@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::facts::divide;
-use super::failing_redirects::Activity;
+use super::failing_redirects::RedirectRates;
 use crate::counters::{Span, count_growth};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_view::Member;
@@ -45,7 +45,7 @@ pub(super) struct Processed {
 
 /// The counters in one reply.
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct RequestReading {
     pub(super) processed: Processed,
     /// `None` if the node does not report its commands, or not how many of them failed.
     commands: Option<Arc<CommandCounts>>,
@@ -131,10 +131,10 @@ impl Processed {
     }
 
     /// What the node has done per second since an earlier reply. `others` is its usual rate of commands that are no requests.
-    pub(super) fn measure_activity_since(self, earlier: Self, span: Span, others: f64) -> Activity {
+    pub(super) fn measure_activity_since(self, earlier: Self, span: Span, others: f64) -> RedirectRates {
         let pings_of_pair = self.count_own_pings_since(earlier).min(others * span.seconds);
         let rate = |now, before| divide(span.count(now, before) as f64, span.seconds);
-        Activity {
+        RedirectRates {
             seconds: span.seconds,
             handled: divide(
                 (self.estimate_requests_since(earlier, span) - pings_of_pair).max(0.0),
@@ -154,12 +154,14 @@ impl Processed {
     }
 }
 
-impl Reading {
+impl RequestReading {
     /// `None` if the node has not replied. `libraries` is the most function libraries that a primary has.
     pub(super) fn from_member(member: &Member, libraries: u64) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
-        let (mut sent, ping) = (snapshot.executed_commands.iter(), CommandId::Ping.definition().name);
+        let mut sent = snapshot.executed_commands.iter();
+        let ping = CommandId::Ping.definition().name;
+
         Some(Self {
             processed: Processed {
                 is_primary: member.is_primary(),
@@ -216,6 +218,7 @@ impl Reading {
         let further_reads =
             connections + span.count(self.bytes_read, earlier.bytes_read) as f64 / SEGMENT_BYTES;
         let commands = self.commands.as_deref().zip(earlier.commands.as_deref());
+
         Growth {
             seconds: span.seconds,
             is_primary: self.processed.is_primary,
@@ -250,6 +253,7 @@ fn count_errors(
     if !now.is_complete() || !(before.is_complete() || span.was_reset) {
         return None;
     }
+
     let mut errors = BTreeMap::new();
     for (code, count) in now.iter() {
         let public = to_public_code(code);
@@ -265,14 +269,21 @@ fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) ->
     let commands = now.iter_with(before);
     let mut calls = Vec::with_capacity(commands.len());
     for (name, now, before) in commands {
-        let counts = [CallField::Calls, CallField::Failed, CallField::Rejected]
-            .map(|field| span.count(now.count(field), before.count(field)));
-        if counts == [0; 3] {
+        let count = |field| span.count(now.count(field), before.count(field));
+        let executed = count(CallField::Calls);
+        let failed = count(CallField::Failed);
+        let rejected = count(CallField::Rejected);
+        if executed == 0 && failed == 0 && rejected == 0 {
             continue;
         }
-        let [executed, failed, rejected] = counts.map(|count| count as f64);
-        let has_ever_succeeded = now.count(CallField::Calls) > now.count(CallField::Failed);
-        calls.push(Calls { name, executed, failed, rejected, has_ever_succeeded });
+
+        calls.push(Calls {
+            name,
+            executed: executed as f64,
+            failed: failed as f64,
+            rejected: rejected as f64,
+            has_ever_succeeded: now.count(CallField::Calls) > now.count(CallField::Failed),
+        });
     }
     calls
 }

@@ -15,7 +15,7 @@ use super::facts::{NodeRequests, divide};
 use super::node_rates::OutsideFacts;
 use super::old_errors::{Lifetimes, OldErrors};
 use super::rate_before_fault::{Onset, RateBeforeFault, RecentRequests};
-use super::reading::Reading;
+use super::reading::RequestReading;
 use super::role_history::RoleHistory;
 use super::write_pauses::facts::WritePauses;
 use rce_cluster::model::check_limits::Limits;
@@ -66,23 +66,30 @@ impl RequestTracker {
         self.follow_failovers(changes);
         self.roles.retain(|id, _| view.member(*id).is_some());
         self.counters.retain(|id, _| view.member(*id).is_some());
+
         let usual_refusals = self.roles.values().filter_map(|role| role.baseline.usual_refused_logins());
         let refused_logins = usual_refusals.fold(0.0, f64::max);
         let is_any_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
+
         let replied = self.add_replies(view, limits);
-        let owners = view.owners().filter_map(|owner| self.counters.get(&owner.id));
-        let (load, failed_scripts) = owners.fold((0.0, 0.0), |sum, counters| {
-            (sum.0 + counters.estimate_load(), sum.1 + counters.sum_failed_scripts())
-        });
+        let mut load = 0.0;
+        let mut failed_scripts = 0.0;
+        for counters in view.owners().filter_map(|owner| self.counters.get(&owner.id)) {
+            load += counters.estimate_load();
+            failed_scripts += counters.sum_failed_scripts();
+        }
+
         for (member, signs) in view.members.iter().zip(conditions.signs) {
-            let (counters, role) =
-                (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
+            let counters = self.counters.entry(member.id).or_default();
+            let role = self.roles.entry(member.id).or_default();
             let is_slow = member.owns_slots() && conditions.slow.contains(&member.id);
             let loses_requests =
                 conditions.losing.contains(&member.id) || (is_slow && (signs.is_slow || signs.has_stalled));
-            let (usual, is_impaired) = (role.baseline.usual(), loses_requests || is_slow);
-            if let Some(rates) =
-                counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
+            let usual = role.baseline.usual();
+            let is_impaired = loses_requests || is_slow;
+
+            if counters.requests.latest.is_some()
+                && let Some(rates) = counters.requests.recent.clone()
             {
                 let subtract_own = |sum: f64, own: f64| if member.owns_slots() { sum - own } else { sum };
                 let outside = OutsideFacts {
@@ -96,15 +103,19 @@ impl RequestTracker {
                 let errors = role.judge(member, &rates, &outside, &mut self.old_errors, limits);
                 counters.count_failures(errors);
             }
+
             let requests = &mut counters.requests;
             requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
             requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
-            (requests.stop, requests.is_impaired, requests.loses_requests) =
-                (role.stop, is_impaired, loses_requests);
+            requests.stop = role.stop;
+            requests.is_impaired = is_impaired;
+            requests.loses_requests = loses_requests;
             requests.follow_refusals(view.polled_at);
         }
+
         self.find_failing_redirects(view, conditions, limits);
         self.measure_rates_before_faults(view, conditions);
+
         let mut all = Vec::with_capacity(view.members.len());
         for (member, has_replied) in view.members.iter().zip(replied) {
             let requests = self.counters.get(&member.id).map(|it| it.requests.clone()).unwrap_or_default();
@@ -121,17 +132,24 @@ impl RequestTracker {
         // A redirect to an owner that does not reply cannot be followed up.
         let is_complete =
             view.owners().all(|owner| self.counters.get(&owner.id).is_some_and(|it| it.activity.is_some()));
-        let activities = self.counters.values().filter_map(|counters| counters.activity);
-        let handled =
-            activities.fold([0.0; 2], |sum, [step, recent]| [sum[0] + step.handled, sum[1] + recent.handled]);
+        let mut handled_in_step = 0.0;
+        let mut handled_recently = 0.0;
+        for [step, recent] in self.counters.values().filter_map(|counters| counters.activity) {
+            handled_in_step += step.handled;
+            handled_recently += recent.handled;
+        }
+
         for (id, counters) in &mut self.counters {
-            let Some(mut activity) = counters.activity else { continue };
+            let Some([mut step, mut recent]) = counters.activity else { continue };
             let copies = counters.requests.recent.as_ref().map_or(0.0, |rates| rates.redirected_copies);
-            activity.iter_mut().for_each(|activity| activity.moved -= copies);
-            let elsewhere = is_complete.then(|| [0, 1].map(|index| handled[index] - activity[index].handled));
+            step.moved -= copies;
+            recent.moved -= copies;
+            let elsewhere =
+                is_complete.then_some([handled_in_step - step.handled, handled_recently - recent.handled]);
+
             let is_idle = conditions.idle_migration_ends.contains(id);
             let redirects = counters.redirects.update(
-                activity,
+                [step, recent],
                 elsewhere,
                 is_idle,
                 limits.errors_per_second,
@@ -142,20 +160,21 @@ impl RequestTracker {
     }
 
     fn measure_rates_before_faults(&mut self, view: &ClusterView, conditions: &Conditions<'_>) {
-        let (now, members) = (view.polled_at, view.members.iter().zip(conditions.signs));
+        let now = view.polled_at;
+        let members = view.members.iter().zip(conditions.signs);
         let is_blocked =
             members.clone().any(|(member, signs)| member.owns_slots() && signs.may_block_clients());
         let is_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
         let has_late_sign =
             is_locked_out || self.roles.values().any(|role| role.lockout.has_new_refusals(now));
+
         self.stuck_since = (is_blocked || has_late_sign).then(|| self.stuck_since.unwrap_or(now));
         let may_wait = self.stuck_since.is_some_and(|since| now.seconds_since(since) < MAX_WAITING_SECONDS);
+
         for (member, signs) in members {
-            let (Some(counters), Some(role)) =
-                (self.counters.get_mut(&member.id), self.roles.get_mut(&member.id))
-            else {
-                continue;
-            };
+            let Some(counters) = self.counters.get_mut(&member.id) else { continue };
+            let Some(role) = self.roles.get_mut(&member.id) else { continue };
+
             let of_others = may_wait.then_some(if is_blocked { Onset::Sudden } else { Onset::Gradual });
             match (find_onset(member, signs, counters, conditions).or(of_others), counters.step) {
                 (Some(onset), _) => role.recent.add_fault(onset, now),
@@ -169,6 +188,7 @@ impl RequestTracker {
                 }
                 (None, None) => {}
             }
+
             // The state files of earlier versions have only the usual rate.
             let stored = counters.requests.usual.map(|(rate, at)| RateBeforeFault::from_steady(rate, at));
             counters.requests.before_fault = role.recent.measure().or(stored);
@@ -180,19 +200,24 @@ impl RequestTracker {
         self.old_errors.update(view);
         let primaries = view.members.iter().filter(|member| member.is_primary());
         let libraries = primaries.filter_map(Member::count_function_libraries).max().unwrap_or(0);
-        let (mut replied, mut lifetimes) = (Vec::with_capacity(view.members.len()), Lifetimes::default());
+
+        let mut replied = Vec::with_capacity(view.members.len());
+        let mut lifetimes = Lifetimes::default();
         for member in &view.members {
-            let (counters, role) =
-                (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
+            let counters = self.counters.entry(member.id).or_default();
+            let role = self.roles.entry(member.id).or_default();
             counters.start_poll();
-            let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
+
+            let reply = member.snapshot.as_deref().zip(RequestReading::from_member(member, libraries));
             replied.push(reply.is_some());
             let Some((snapshot, reading)) = reply else { continue };
-            if self.old_errors.take_unread(member.id, &reading) && !role.has_seen_errors_begin() {
+            let was_unread = self.old_errors.take_unread(member.id, &reading);
+            if was_unread && !role.has_seen_errors_begin() {
                 lifetimes.add(&reading);
             }
             counters.add_reply(snapshot, &reading, &role.baseline, limits);
         }
+
         self.old_errors.learn(lifetimes, view.polled_at);
         replied
     }
@@ -212,7 +237,8 @@ impl RequestTracker {
         self.old_errors.read_again();
         for role in self.roles.values_mut() {
             role.baseline.forget_levels();
-            (role.stop, role.recent) = (None, RecentRequests::default());
+            role.stop = None;
+            role.recent = RecentRequests::default();
         }
     }
 }
@@ -224,11 +250,13 @@ fn find_onset(
     counters: &Counters,
     conditions: &Conditions<'_>,
 ) -> Option<Onset> {
-    let (requests, pauses) = (&counters.requests, conditions.pauses);
+    let requests = &counters.requests;
+    let pauses = conditions.pauses;
     let is_listed_pause = pauses.paused.contains_key(&member.id) || pauses.to_watch.contains(&member.id);
     if (signs.may_block_clients() && !is_listed_pause) || conditions.awaiting_clients.contains(&member.id) {
         return Some(Onset::Sudden);
     }
+
     let is_refusing = requests.latest.as_ref().is_some_and(|rates| rates.refused_by_state() > 0.0);
     let has_errors = is_refusing || requests.has_notable_errors() || counters.redirects.is_watching();
     (is_listed_pause || has_errors || requests.is_impaired).then_some(Onset::Gradual)

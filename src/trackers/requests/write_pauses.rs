@@ -43,7 +43,7 @@ const PLANNED_TIME: Duration = Duration::from_secs(15);
 
 /// What one poll shows of an owner.
 #[derive(Clone, Copy, Debug)]
-struct Reading {
+struct PauseReading {
     at: MonotonicTime,
     /// Clients that are blocked without a timeout.
     blocked: u64,
@@ -54,13 +54,15 @@ struct Reading {
     pause_calls: u64,
 }
 
-impl Reading {
+impl PauseReading {
     /// `None` if the server reports its pauses, lacks a field, or is shutting down.
     fn from_member(owner: &Member, at: MonotonicTime) -> Option<Self> {
-        let (snapshot, cluster) = (owner.snapshot_with_info()?, owner.cluster_info()?);
+        let snapshot = owner.snapshot_with_info()?;
+        let cluster = owner.cluster_info()?;
         if snapshot.text("paused_actions").is_some() || snapshot.text("shutdown_in_milliseconds").is_some() {
             return None;
         }
+
         let with_timeout = snapshot.unsigned("clients_in_timeout_table").unwrap_or(0);
         Some(Self {
             at,
@@ -83,11 +85,11 @@ struct Pause {
 
 #[derive(Clone, Debug, Default)]
 struct OwnerState {
-    readings: Readings<Reading>,
+    readings: Readings<PauseReading>,
     /// The list that was read since then.
     new_list: Option<Result<BlockedClients, ListFailure>>,
     /// The poll of the last list without a pause, with the blocked clients that it explained.
-    healthy_list: Option<Reading>,
+    healthy_list: Option<PauseReading>,
     lists_in_a_row: u32,
     /// The most blocked clients that such a list explained lately, and when.
     usual: Option<(u64, MonotonicTime)>,
@@ -115,13 +117,16 @@ impl PauseTracker {
 
     /// Adds a view.
     pub(crate) fn update(&mut self, view: &ClusterView) -> WritePauses {
-        let (mut pauses, mut known) = (WritePauses::default(), std::mem::take(&mut self.owners));
+        let mut pauses = WritePauses::default();
+        let mut known = std::mem::take(&mut self.owners);
+
         for owner in view.owners() {
             let Some(snapshot) = owner.snapshot_with_info() else {
                 self.owners.extend(known.remove_entry(&owner.id));
                 continue;
             };
-            let Some(now) = Reading::from_member(owner, view.polled_at) else { continue };
+            let Some(now) = PauseReading::from_member(owner, view.polled_at) else { continue };
+
             let mut state = known.remove(&owner.id).unwrap_or_default();
             if state.readings.follow(snapshot) == Continuity::Restarted {
                 state = OwnerState { failure: state.failure, ..OwnerState::default() };
@@ -136,13 +141,19 @@ impl PauseTracker {
 
 impl OwnerState {
     /// `step` has the previous reading.
-    fn update(&mut self, id: NodeId, now: Reading, step: Option<(Span, Reading)>, pauses: &mut WritePauses) {
+    fn update(
+        &mut self,
+        id: NodeId,
+        now: PauseReading,
+        step: Option<(Span, PauseReading)>,
+        pauses: &mut WritePauses,
+    ) {
         let before = step.map(|(_, before)| before);
-        if now.is_migrating
-            || step.is_some_and(|(span, before)| span.growth(now.handovers, before.handovers) > Some(0))
-        {
+        let new_handovers = step.and_then(|(span, before)| span.growth(now.handovers, before.handovers));
+        if now.is_migrating || new_handovers.is_some_and(|count| count > 0) {
             self.planned_at = Some(now.at);
         }
+
         self.usual.take_if(|(_, at)| now.at.duration_since(*at) >= USUAL_TIME);
         let mut has_stopped = false;
         if let Some(before) = before {
@@ -153,14 +164,18 @@ impl OwnerState {
                 self.blocked_while_writing = now.blocked;
             }
         }
+
         let has_new_call = step
             .map_or(now.pause_calls, |(span, before)| span.count(now.pause_calls, before.pause_calls))
             > 0;
         let is_likely = self.pause.is_some() || (has_new_call && (has_stopped || before.is_none()));
         if self.may_list(now.at) && (is_likely || self.has_unexplained_clients(now, has_stopped)) {
             pauses.to_list.insert(id);
-            pauses.to_watch.extend(is_likely.then_some(id));
+            if is_likely {
+                pauses.to_watch.insert(id);
+            }
         }
+
         let failure = self.failure.map(|(failure, _)| failure);
         let explained = if failure.is_some() { self.blocked_while_writing } else { self.count_usual() };
         if has_stopped && now.blocked > explained && self.pause.is_none() && !self.is_planned(now.at, now.at)
@@ -170,39 +185,49 @@ impl OwnerState {
     }
 
     /// Uses the list that was read after the poll `before`, if there is one.
-    fn apply_list(&mut self, before: Reading) {
+    fn apply_list(&mut self, before: PauseReading) {
         let in_a_row = std::mem::take(&mut self.lists_in_a_row) + 1;
         let Some(list) = self.new_list.take() else { return };
         self.failure = list.err().map(|failure| (failure, before.at));
         let Ok(clients) = list else { return };
+
         if clients.paused > 0 {
             let since = self.pause.map_or(before.at, |pause| pause.since);
             self.pause = Some(Pause { since, seen_at: before.at, clients });
             return;
         }
+
         // A client that is missing in the list may have timed out in a pause.
         let blocked =
             if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
-        (self.healthy_list, self.lists_in_a_row) = (Some(Reading { blocked, ..before }), in_a_row);
+        self.healthy_list = Some(PauseReading { blocked, ..before });
+        self.lists_in_a_row = in_a_row;
         if blocked >= self.count_usual() {
             self.usual = Some((blocked, before.at));
         }
     }
 
     /// Decides whether the pause goes on, and reports it.
-    fn update_pause(&mut self, id: NodeId, before: Reading, now: Reading, pauses: &mut WritePauses) {
+    fn update_pause(
+        &mut self,
+        id: NodeId,
+        before: PauseReading,
+        now: PauseReading,
+        pauses: &mut WritePauses,
+    ) {
         let Some(pause) = self.pause else { return };
         let was_listed = pause.seen_at == before.at;
         let has_more_clients = now.blocked > pause.clients.waiting;
-        let goes_on = match now.changes > before.changes {
+        let goes_on = if now.changes > before.changes {
             // It is the next of several pauses.
-            true => was_listed && has_more_clients && now.blocked > self.count_usual(),
+            was_listed && has_more_clients && now.blocked > self.count_usual()
+        } else if self.failure.is_some() && has_more_clients {
             // The clients that pile up can make the list too long, or leave no connection for it.
-            false if self.failure.is_some() && has_more_clients => true,
-            false => {
-                now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
-            }
+            true
+        } else {
+            now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
         };
+
         self.pause = goes_on.then_some(pause);
         if self.is_planned(pause.since, pause.seen_at) {
             return;
@@ -232,7 +257,7 @@ impl OwnerState {
         retry_at.is_none_or(|at| now >= at)
     }
 
-    fn has_unexplained_clients(&self, now: Reading, has_stopped: bool) -> bool {
+    fn has_unexplained_clients(&self, now: PauseReading, has_stopped: bool) -> bool {
         // Paused clients may have taken the place of workers. On an idle node, nothing has changed since the last list.
         let is_outdated = self.healthy_list.is_none_or(|listed| {
             (now.blocked > listed.blocked || now.changes != listed.changes)

@@ -108,7 +108,9 @@ impl WatchedProcess {
         self.label = Arc::clone(&member.label);
         self.last_seen = read_last_seen(view, member, snapshot);
         self.can_be_replaced |= snapshot.id().is_some();
-        (self.was_polled_since, self.silence) = (false, Silence::default());
+        self.was_polled_since = false;
+        self.silence = Silence::default();
+
         let work = view.replying_node(member.id).and_then(Work::from_reply);
         if matches!(work, Some(Work::ReceivingSync | Work::Loading)) {
             self.memory.clear();
@@ -141,7 +143,11 @@ impl WatchedProcess {
 
     /// Adds a poll without a reply to INFO.
     pub(super) fn add_silence(&mut self, view: &ClusterView, member: &Member) {
-        let Some(cause) = member.error_cause().filter(|_| !self.silence.has_ended) else { return };
+        if self.silence.has_ended {
+            return;
+        }
+        let Some(cause) = member.error_cause() else { return };
+
         if member.is_busy() || cause.is_missing_reply() {
             self.silence.blocked_polls = self.silence.blocked_polls.saturating_add(1);
         } else if cause == ErrorCause::ConnectTimeout {
@@ -163,6 +169,7 @@ impl WatchedProcess {
         if snapshot.uptime_seconds().is_some_and(|uptime| uptime as f64 > unseen + MAX_OVERLAP) {
             return None;
         }
+
         let sign = if snapshot.server_version() != self.version.as_deref() {
             Some(RestartSign::NewVersion)
         } else if member.label != self.label {
@@ -180,7 +187,9 @@ impl WatchedProcess {
     }
 
     fn end(&self, view: &ClusterView, member: &Member) -> Restart {
-        let (node, label, last_seen) = (member.id, Arc::clone(&self.label), self.last_seen);
+        let node = member.id;
+        let label = Arc::clone(&self.label);
+        let last_seen = self.last_seen;
         Restart { node, label, new_id: None, seen_at: view.polled_at, last_seen, sign: self.find_sign() }
     }
 

@@ -27,7 +27,7 @@ pub(super) struct Sample {
 
 /// The fields and the errors in one reply.
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct SignalReading {
     fields: [u64; FIELDS.len()],
     errors: ErrorCounts,
     /// The exporter's refused logins and denied commands so far, and its failed commands in this poll.
@@ -35,15 +35,17 @@ pub(super) struct Reading {
     own_failures: u64,
 }
 
-impl Reading {
+impl SignalReading {
     /// `None` unless the node has replied to INFO and CLUSTER INFO.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
-        let (info, cluster) = (&**snapshot.info.as_ref().ok()?, &snapshot.cluster_info.as_ref().ok()?.lines);
+        let info = &**snapshot.info.as_ref().ok()?;
+        let cluster = &snapshot.cluster_info.as_ref().ok()?.lines;
         let fields = FIELDS.each_ref().map(|field| {
             let lines = if field.name.starts_with("cluster_") { cluster } else { info };
             let parts = field.without.iter().filter_map(|name| lines.unsigned(name));
             parts.fold(lines.unsigned(field.name).unwrap_or(0), u64::saturating_sub)
         });
+
         Some(Self {
             fields,
             errors: snapshot.error_counts.clone(),
@@ -66,6 +68,7 @@ impl Reading {
                 samples.push(Sample { signal: Signal::Field(index), value, time_ratio: None });
             }
         }
+
         let own =
             count_growth(self.own_refusals, earlier.own_refusals) + self.own_failures + earlier.own_failures;
         let mut errors = BTreeMap::<_, f64>::new();
@@ -94,13 +97,15 @@ pub(super) fn measure_commands(
         if now == before || (has_applied_writes && name.is_replicated()) {
             continue;
         }
-        let [calls, micros] = [CallField::Calls, CallField::Micros]
-            .map(|field| span.rate(now.count(field), before.count(field)).unwrap_or(0.0) as f32);
-        let time = micros / 1e6;
+
+        let rate = |field| span.rate(now.count(field), before.count(field)).unwrap_or(0.0) as f32;
+        let calls = rate(CallField::Calls);
+        let time = rate(CallField::Micros) / 1e6;
         let is_notable = calls >= ITEMS.floor || time >= TIME.floor;
         if is_notable && name.kind() == CommandKind::Overhead && may_be_own(name, calls) {
             continue;
         }
+
         if time >= NEGLIGIBLE * TIME.floor {
             samples.push(Sample {
                 signal: Signal::CommandTime(name.clone()),

@@ -18,7 +18,7 @@ const MIN_AGE_RATIO: f64 = 2.0 / 3.0;
 const MAX_SERIES: usize = 1000;
 
 #[derive(Clone, Debug)]
-struct Series {
+struct PeakSeries {
     signal: Signal,
     /// By period, newest first.
     peaks: [f32; PERIODS],
@@ -27,7 +27,7 @@ struct Series {
 /// The numbers that were not 0 in one of the periods.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Peaks {
-    series: Vec<Series>,
+    series: Vec<PeakSeries>,
     /// The start of each period, newest first.
     starts: VecDeque<MonotonicTime>,
     /// The newest of the periods that count as earlier; `None` during the first one.
@@ -50,6 +50,7 @@ impl Peaks {
             });
             self.series.shrink_to_fit();
         }
+
         let oldest = self.starts.len() - 1;
         let min_age = MIN_AGE.min(MIN_AGE_RATIO * now.seconds_since(self.starts[oldest]));
         self.earlier = (1..=oldest)
@@ -69,10 +70,11 @@ impl Peaks {
             Some(position) => position,
             None if self.series.len() == MAX_SERIES => return None,
             None => {
-                self.series.insert(self.next, Series { signal: signal.clone(), peaks: [0.0; PERIODS] });
+                self.series.insert(self.next, PeakSeries { signal: signal.clone(), peaks: [0.0; PERIODS] });
                 self.next
             }
         };
+
         self.next = position + 1;
         let peaks = &mut self.series[position].peaks;
         peaks[0] = peaks[0].max(value);

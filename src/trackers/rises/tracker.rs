@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::measure::{Reading, Sample, measure_commands};
+use super::measure::{Sample, SignalReading, measure_commands};
 use super::peaks::Peaks;
 use super::signals::Signal;
 use crate::counters::{Continuity, Readings, Span, Window};
@@ -43,7 +43,7 @@ impl Rise {
 #[derive(Clone, Debug, Default)]
 struct NodeNumbers {
     is_primary: Option<bool>,
-    readings: Readings<Reading>,
+    readings: Readings<SignalReading>,
     /// Not every poll reads the commands, so they have their own periods. Each reading has the imported bytes, too.
     command_readings: Readings<(Arc<CommandCounts>, Option<u64>)>,
     peaks: Peaks,
@@ -63,13 +63,19 @@ pub struct RiseTracker {
 impl RiseTracker {
     /// Adds a view. `signs` is by index of the member.
     pub(crate) fn update(&mut self, view: &ClusterView, signs: &[ServiceSigns]) {
-        let (now, mut disturbed, mut samples) = (view.polled_at, BTreeSet::new(), Vec::new());
+        let now = view.polled_at;
+        let mut disturbed = BTreeSet::new();
+        let mut samples = Vec::new();
         self.nodes.retain(|id, _| view.member(*id).is_some());
+
         for (member, signs) in view.members.iter().zip(signs) {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
             node.follow_presence(member, signs, now);
-            disturbed.extend((now < node.disturbed_until).then_some(&member.shard));
+            if now < node.disturbed_until {
+                disturbed.insert(&member.shard);
+            }
         }
+
         for member in &view.members {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
             node.rises.retain(|rise| now.duration_since(rise.at) <= SAME_TIME);
@@ -97,50 +103,57 @@ impl NodeNumbers {
         if has_new_role {
             *self = Self { rises: std::mem::take(&mut self.rises), ..Self::default() };
         }
-        let has_restarted = self.readings.last().is_some()
-            && member
-                .snapshot_with_info()
-                .is_some_and(|it| self.readings.follow(it) == Continuity::Restarted);
+
+        let mut has_restarted = false;
+        if self.readings.last().is_some()
+            && let Some(snapshot) = member.snapshot_with_info()
+        {
+            has_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
+        }
+
         let is_away = member.snapshot.is_some() && signs.may_block_clients();
         if has_new_role || has_restarted || (is_away && !self.is_away) {
             self.disturbed_until = now.plus(DISTURBANCE);
         } else if self.is_away && !is_away {
             self.disturbed_until = now.plus(SAME_TIME);
         }
-        (self.is_primary, self.is_away) = (Some(member.is_primary()), is_away);
+
+        self.is_primary = Some(member.is_primary());
+        self.is_away = is_away;
     }
 
     /// Returns the rises in the reply of this poll. `samples` is an empty buffer.
     fn add_reply(&mut self, member: &Member, now: MonotonicTime, samples: &mut Vec<Sample>) -> Vec<Rise> {
         let mut rises = Vec::new();
-        let snapshot = member.snapshot_with_info().filter(|_| !member.is_loading());
-        let Some((snapshot, reading)) = snapshot.zip(snapshot.and_then(Reading::from_snapshot)) else {
+        if member.is_loading() {
             return rises;
-        };
+        }
+        let Some(snapshot) = member.snapshot_with_info() else { return rises };
+        let Some(reading) = SignalReading::from_snapshot(snapshot) else { return rises };
+
         // A blocked server writes its reply long after the query.
         let at = snapshot.queried_at.plus(snapshot.response_time.unwrap_or_default());
-        if let Some((span, earlier)) = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS)
+        let step = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS);
+        if let Some((span, earlier)) = step
             && has_rates(span)
         {
             reading.measure_since(&earlier, span, samples);
             compare(&mut self.peaks, samples, now, &mut rises);
         }
-        if let Some(counts) = snapshot
-            .command_counts
-            .as_ref()
-            .filter(|_| snapshot.command_stats_at == Some(snapshot.queried_at))
-            && let imported = snapshot.count_imported_bytes()
-            && let Some((span, (earlier, imported_before))) =
-                self.command_readings.add(snapshot, at, (Arc::clone(counts), imported), Window::PREVIOUS)
+
+        if snapshot.command_stats_at != Some(snapshot.queried_at) {
+            return rises;
+        }
+        let Some(counts) = &snapshot.command_counts else { return rises };
+
+        let imported = snapshot.count_imported_bytes();
+        let step = self.command_readings.add(snapshot, at, (Arc::clone(counts), imported), Window::PREVIOUS);
+        if let Some((span, (earlier, imported_before))) = step
             && has_rates(span)
         {
-            measure_commands(
-                counts,
-                &earlier,
-                span,
-                !member.is_primary() || imported > imported_before,
-                samples,
-            );
+            let has_imported =
+                imported.is_some_and(|bytes| imported_before.is_none_or(|before| bytes > before));
+            measure_commands(counts, &earlier, span, !member.is_primary() || has_imported, samples);
             compare(&mut self.command_peaks, samples, now, &mut rises);
         }
         rises

@@ -71,12 +71,15 @@ impl GapTracker {
         for open in &mut self.open {
             open.add_evidence(view);
         }
+
         self.record.stalled = self.stalls.update(view, last, facts.loads, limits);
         for stalled in self.record.stalled.clone() {
             if let Some(since) = stalled.silent_since {
                 let is_meant =
                     |gap: &Gap| gap.owner.as_ref() == Some(&stalled.owner) && gap.began_at >= since;
-                self.select_gaps(is_meant).for_each(|gap| gap.is_confirmed = true);
+                for gap in self.select_gaps(is_meant) {
+                    gap.is_confirmed = true;
+                }
             }
             let is_open = self.open.iter().any(|open| !open.gap.slots.is_disjoint(&stalled.slots));
             if !is_open {
@@ -90,7 +93,10 @@ impl GapTracker {
         for restart in new.iter().filter(|restart| restart.last_seen.was_owner) {
             let is_before =
                 |gap: &Gap| gap.owner.as_ref() == Some(&restart.label) && gap.began_at > restart.last_seen.at;
-            self.select_gaps(is_before).for_each(|gap| gap.is_confirmed = true);
+            for gap in self.select_gaps(is_before) {
+                gap.is_confirmed = true;
+            }
+
             let Some(owner) = view.member(restart.node) else { continue };
             let is_observed =
                 view.polled_at.duration_since(restart.last_seen.at) <= interval * MAX_POLL_INTERVALS;
@@ -104,6 +110,7 @@ impl GapTracker {
                     .gaps
                     .iter()
                     .any(|gap| gap.overlaps(restart) && !gap.slots.is_disjoint(&owner.slots));
+
             if is_observed && has_kept_slots && !is_known {
                 self.record.add_gap(Gap {
                     slots: owner.slots.clone(),
@@ -128,48 +135,53 @@ impl GapTracker {
 
     fn add_time(&mut self, view: &ClusterView, last: &ClusterView, facts: &MemberFacts<'_>) {
         let elapsed = view.polled_at.duration_since(last.polled_at);
-        for OpenGap { gap, .. } in self.open.iter_mut().filter(|_| !view.is_blind()) {
-            gap.seconds += elapsed.as_secs_f64();
+        if !self.open.is_empty() && !view.is_blind() {
+            for OpenGap { gap, .. } in &mut self.open {
+                gap.seconds += elapsed.as_secs_f64();
+            }
         }
         if are_most_silent(view) {
             return;
         }
+
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
-        let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
+        let mut failing = vec![(None, GapReason::NoOwner, &unassigned)];
+        let mut unknown = Vec::new();
         for (owner, signs) in view.members.iter().zip(facts.signs).filter(|(member, _)| member.owns_slots()) {
-            match signs.find_gap_reason().or(facts
-                .pauses
-                .ended
-                .contains(&owner.id)
-                .then_some(GapReason::WritesPaused))
-            {
+            match signs.find_gap_reason() {
                 Some(reason) => failing.push((Some(owner), reason, &owner.slots)),
+                None if facts.pauses.ended.contains(&owner.id) => {
+                    failing.push((Some(owner), GapReason::WritesPaused, &owner.slots));
+                }
                 None if !owner.is_up() => unknown.push(owner.id),
                 None => {}
             }
         }
+
         self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
-        if self
-            .record
-            .gaps
-            .first()
-            .is_some_and(|gap| view.polled_at.duration_since(gap.began_at) > MAX_GAP_AGE)
+        if let Some(oldest) = self.record.gaps.first()
+            && view.polled_at.duration_since(oldest.began_at) > MAX_GAP_AGE
         {
             Arc::make_mut(&mut self.record.gaps).remove(0);
         }
+
         if failing.len() == 1 && unassigned.is_empty() && self.open.is_empty() {
             return;
         }
+
         unknown.extend(failing.iter().filter_map(|(owner, ..)| owner.map(|owner| owner.id)));
         let serving = view.owners().filter(|owner| !unknown.contains(&owner.id));
         let served = SlotSet::union_of(serving.map(|owner| &owner.slots)).difference(&unassigned);
         self.close_gaps(&served);
-        let (mut counted, known) = (served, SlotSet::union_of(self.open.iter().map(|open| &open.gap.slots)));
+
+        let mut counted = served;
+        let known = SlotSet::union_of(self.open.iter().map(|open| &open.gap.slots));
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
             counted.insert_all(&slots);
             self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
+
             let slots = slots.difference(&known);
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {
@@ -186,11 +198,23 @@ impl GapTracker {
                 self.open.push(OpenGap { gap, uncovered_since: None });
             }
         }
+
+        self.add_brief_time(view, facts, &unassigned, elapsed);
+    }
+
+    /// Adds the `elapsed` time to the `brief_seconds` of each open gap whose owner replies and does not make its clients wait.
+    fn add_brief_time(
+        &mut self,
+        view: &ClusterView,
+        facts: &MemberFacts<'_>,
+        unassigned: &SlotSet,
+        elapsed: Duration,
+    ) {
         for OpenGap { gap, .. } in &mut self.open {
             let owner = gap.owner.as_ref().and_then(|label| view.member_by_label(label));
             let owner = owner.filter(|owner| owner.is_up() && gap.slots.is_subset(&owner.slots));
             let signs = owner.and_then(|owner| facts.signs.get(view.index_of(owner.id)?));
-            if signs.is_some_and(|signs| !signs.may_block_clients()) && gap.slots.is_disjoint(&unassigned) {
+            if signs.is_some_and(|signs| !signs.may_block_clients()) && gap.slots.is_disjoint(unassigned) {
                 gap.brief_seconds += elapsed.as_secs_f64();
             }
         }
@@ -236,7 +260,8 @@ impl GapTracker {
 impl OpenGap {
     /// Adds whether its slots count as uncovered, and whether the owner or its peers show that it is blocked.
     fn add_evidence(&mut self, view: &ClusterView) {
-        let (gap, now) = (&mut self.gap, view.polled_at);
+        let gap = &mut self.gap;
+        let now = view.polled_at;
         if gap.slots.is_disjoint(&view.coverage.covered) {
             let since = *self.uncovered_since.get_or_insert(now);
             gap.uncovered = gap.uncovered.max(now.duration_since(since));

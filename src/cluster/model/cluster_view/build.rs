@@ -63,14 +63,17 @@ fn fill_view(
     previous: Option<&ClusterView>,
 ) -> ClusterView {
     let membership = decide_membership(&snapshots, seeds, previous);
-    let previous = previous.filter(|_| !membership.is_other_cluster && !membership.is_dissolved);
-    let (all_snapshots, mut snapshots) = (snapshots.clone(), snapshots);
+    let previous = if membership.is_other_cluster || membership.is_dissolved { None } else { previous };
+    let all_snapshots = snapshots.clone();
+    let mut snapshots = snapshots;
     snapshots.retain(|snapshot| snapshot.id().is_none_or(|id| membership.ids.contains(&id)));
     let duplicates = remove_duplicates(translator, &mut snapshots, previous);
+
     view.facts = determine_facts(service, &snapshots, previous);
     view.operator = Arc::clone(&service.operator);
     view.non_members = membership.non_members;
     view.is_other_cluster = membership.is_other_cluster;
+
     let ranked = rank_tables(&snapshots);
     let tables = ranked.iter().map(|replies| Arc::clone(&replies[0].1.table)).collect_vec();
     view.members = match (tables.is_empty(), previous) {
@@ -80,9 +83,12 @@ fn fill_view(
     if view.is_pasted {
         add_unlisted_members(&mut view.members, &snapshots);
     }
+
     assign_snapshots(&mut view.members, &snapshots);
     if view.facts.has_gossip {
-        view.members.iter_mut().for_each(|member| member.duplicate = duplicates.get(&member.id).cloned());
+        for member in &mut view.members {
+            member.duplicate = duplicates.get(&member.id).cloned();
+        }
     }
     if let Some(previous) = previous {
         keep_former_addresses(&mut view, previous, &all_snapshots);
@@ -91,6 +97,7 @@ fn fill_view(
     if !view.is_pasted {
         find_replacements(&mut view.members, &all_snapshots);
     }
+
     view.index_members();
     for replies in &ranked {
         let reported_by =
@@ -100,16 +107,19 @@ fn fill_view(
     view.node_tables.retain(|reported| !reported.reported_by.is_empty());
     view.rows = RowIndex::from_view(&view);
     view.reference_table = tables.into_iter().next().or_else(|| previous?.reference_table.clone());
+
     assign_labels(&mut view.members);
     count_flags(&mut view);
     assign_shards(&mut view, previous);
     assign_foreign_keys(&mut view, previous);
+
     view.signs =
         view.members.iter().map(|member| ServiceSigns::from_replies(&view, previous, member)).collect();
     view.coverage = Coverage::from_view(&view);
     for (member, signs) in view.members.iter().zip(&mut view.signs) {
         signs.is_uncovered = member.owns_slots() && member.slots.is_disjoint(&view.coverage.covered);
     }
+
     view.partitions = find_partitions(&view);
     view.query_errors = snapshots.iter().filter_map(|snapshot| snapshot.query_result.clone().err()).collect();
     view.current_epoch = highest_epoch(&snapshots).or_else(|| previous?.current_epoch);
@@ -178,6 +188,7 @@ fn list_members(
             rows.entry(own.id).or_insert((own, Some(&snapshot.target)));
         }
     }
+
     // Most rows repeat a node with an address from the table before.
     let first = tables.iter().take(1).flat_map(|table| &table.rows);
     let others = tables.iter().tuple_windows().flat_map(|(before, table)| {
@@ -186,13 +197,15 @@ fn list_members(
             old.is_none_or(|old| old.id != row.id || old.handshake || old.address.is_none())
         })
     });
+
     for row in first.chain(others.map(|(row, _)| row)).filter(|row| !row.handshake) {
-        let known = rows.entry(row.id).or_insert((row, None));
+        let (known_row, replied_at) = rows.entry(row.id).or_insert((row, None));
         // One table may have lost an address that others still have: without it the node would never be queried again.
-        if known.0.address.is_none() && known.1.is_none() {
-            known.0 = row;
+        if known_row.address.is_none() && replied_at.is_none() {
+            *known_row = row;
         }
     }
+
     let mut members: Vec<Member> =
         rows.into_values().map(|(row, target)| new_member(translator, row, target, tables)).collect();
     members.sort_by(|a, b| (&a.label, a.id).cmp(&(&b.label, b.id)));
@@ -208,21 +221,25 @@ fn new_member(
     let mut announced_address = announced_address(translator, row, target);
     let mut translated =
         announced_address.as_ref().map(|address| translator.translate(address, row.hostname.as_deref()));
+
     // A node that was restarted with another address still reports the old one until somebody introduces it again. Its peers
     // know the new one, and by then another node may have the old one.
     if target.is_some() && target != translated.as_ref() {
         for known in tables.iter().filter_map(|table| table.row(row.id)) {
             let Some(address) = &known.address else { continue };
             if Some(&translator.translate(address, known.hostname.as_deref())) == target {
-                (announced_address, translated) = (Some(address.clone()), target.cloned());
+                announced_address = Some(address.clone());
+                translated = target.cloned();
                 break;
             }
         }
     }
+
     let mut label = translated.as_ref().map_or_else(|| row.id.to_string(), Target::to_string);
     if label.len() > MAX_LABEL_LENGTH {
         label = label.chars().take(MAX_LABEL_LENGTH).collect();
     }
+
     Member {
         id: row.id,
         label: Arc::from(label),
@@ -283,6 +300,7 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
     let without_id = snapshots.iter().filter(|snapshot| snapshot.id().is_none());
     let by_target: BTreeMap<&Target, &Arc<NodeSnapshot>> =
         without_id.map(|snapshot| (&snapshot.target, snapshot)).collect();
+
     for member in members {
         let at_target = member.target.as_ref().and_then(|target| by_target.get(target));
         let by_id = by_id.get(&member.id);
@@ -291,6 +309,7 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
             member.announced_address_error = at_target.and_then(|failed| failed.query_result.clone().err());
             member.announced_address_cause = at_target.and_then(|failed| failed.error_cause);
         }
+
         // A node without a node table (loading, or lacking permission) still reports its role in INFO. But every server reports
         // the role of a primary while it loads its file after a start.
         if let (Err(_), Ok(replication)) = (&snapshot.cluster_nodes, &snapshot.replication)
@@ -325,7 +344,9 @@ fn remove_duplicates(
         let is_new = before.is_some_and(|before| is_other_process(before, snapshot));
         (!has_replied_at_own_address(translator, snapshot), is_new)
     });
-    let (mut first, mut duplicates) = (BTreeMap::new(), BTreeMap::new());
+
+    let mut first = BTreeMap::new();
+    let mut duplicates = BTreeMap::new();
     snapshots.retain(|snapshot| {
         let Some(id) = snapshot.id() else { return true };
         let known = first.entry(id).or_insert_with(|| Arc::clone(snapshot));
@@ -355,7 +376,9 @@ fn assign_labels(members: &mut [Member]) {
         let ranks =
             sharing.iter().map(|m| (m.is_up(), m.snapshot.is_some(), m.role.is_some(), m.config_epoch, m.id));
         let Some((.., owner)) = ranks.max() else { continue };
-        sharing.iter_mut().for_each(|member| member.owns_label = member.id == owner);
+        for member in sharing {
+            member.owns_label = member.id == owner;
+        }
     }
 }
 
@@ -370,20 +393,32 @@ fn count_flags(view: &mut ClusterView) {
         .map(|it| it.reported_by.iter().filter(|index| is_voting[**index]).count())
         .collect_vec();
     let replying_voters: usize = voters.iter().sum();
-    let mut counts = vec![(0u32, 0usize); view.members.len()];
+
+    let mut counts = vec![FlagCounts::default(); view.members.len()];
     for (index, member) in view.members.iter().enumerate() {
         for ((reported, row), voters) in view.list_rows(member.id).zip(&voters) {
             let Some(row) = row.filter(|row| row.is_flagged()) else { continue };
-            let is_own_table = usize::from(reported.reported_by.binary_search(&index).is_ok());
-            counts[index].0 += (reported.reported_by.len() - is_own_table) as u32;
+            // A node is no peer of itself.
+            let is_own_table = reported.reported_by.binary_search(&index).is_ok();
+            counts[index].flagging_peers += (reported.reported_by.len() - usize::from(is_own_table)) as u32;
             if row.failure_flag == FailureFlag::Fail {
-                counts[index].1 += voters - is_own_table.min(usize::from(is_voting[index]));
+                counts[index].fail_votes += voters - usize::from(is_own_table && is_voting[index]);
             }
         }
     }
+
     for (index, member) in view.members.iter_mut().enumerate() {
         let others = replying_voters - usize::from(is_voting[index] && member.cluster_nodes().is_some());
-        member.flagged_by = counts[index].0;
-        member.is_failed = counts[index].1 * 2 > others;
+        member.flagged_by = counts[index].flagging_peers;
+        member.is_failed = counts[index].fail_votes * 2 > others;
     }
+}
+
+/// How many other nodes flag one member.
+#[derive(Clone, Copy, Default)]
+struct FlagCounts {
+    /// The nodes that flag it PFAIL or FAIL.
+    flagging_peers: u32,
+    /// The voting primaries that flag it FAIL.
+    fail_votes: usize,
 }

@@ -44,6 +44,7 @@ impl ClusterView {
             let description = "the host \"?\", since no cluster-announce-hostname is set";
             found.push(DeadEnd { directing: directing.to_vec(), owners, description });
         }
+
         if let directing @ [_, ..] = &self.directing_by("unknown-endpoint")[..] {
             let by_port = crate::model::grouping::group_by(self.voting_members(), |owner| {
                 Some(owner.announced_address.as_ref()?.port)
@@ -56,6 +57,7 @@ impl ClusterView {
             let description = "the host that they came from, although several owners have the same port";
             found.push(DeadEnd { directing: directing.to_vec(), owners, description });
         }
+
         found.retain(|dead_end| !dead_end.owners.is_empty());
         found
     }
@@ -87,7 +89,11 @@ pub fn find_port_zero<'a>(view: &'a ClusterView, owner: &Member) -> Vec<(&'a Mem
 /// Where replicas are connected to an owner that the exporter cannot connect to, if that is not the address for clients. Only
 /// Valkey announces two addresses.
 pub fn find_replication_address(view: &ClusterView, owner: &Member) -> Option<Address> {
-    let announced = owner.announced_address.as_ref().filter(|_| owner.has_connect_failure())?;
+    if !owner.has_connect_failure() {
+        return None;
+    }
+
+    let announced = owner.announced_address.as_ref()?;
     let info = view.followers(owner.id).find(|replica| replica.is_link_up())?.info()?;
     let address = Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?);
     (info.text("valkey_version").is_some() && address != *announced).then_some(address)

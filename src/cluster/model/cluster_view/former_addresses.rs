@@ -25,6 +25,7 @@ pub(super) fn keep_former_addresses(
         let Some(before) = previous.member(member.id) else { continue };
         let lost = before.target.clone().map(|target| FormerAddress { target, used_at: now });
         let Some(mut former) = lost.or_else(|| before.former_address.clone()) else { continue };
+
         let there = all_snapshots.iter().find(|snapshot| snapshot.target == former.target);
         if let Some(id) = there.and_then(|snapshot| snapshot.id()) {
             // The address belongs to another cluster now.
@@ -52,9 +53,16 @@ impl ClusterView {
         for member in &self.members {
             targets.extend(member.last_target());
             // It may have replied elsewhere: at a seed, or where it did before it began to announce a wrong address.
-            let replied = member.snapshot.iter().filter(|_| member.is_up());
-            targets.extend(replied.chain(&member.duplicate).map(|snapshot| &snapshot.target));
+            if member.is_up()
+                && let Some(snapshot) = &member.snapshot
+            {
+                targets.push(&snapshot.target);
+            }
+            if let Some(duplicate) = &member.duplicate {
+                targets.push(&duplicate.target);
+            }
         }
+
         // A member that was reset, or lost its files, still runs there with another id. A seed may lead to another cluster.
         let outside = self.non_members.iter().filter(|node| node.is_alone || node.is_seed);
         targets.extend(outside.map(|node| &node.target));

@@ -36,6 +36,7 @@ impl ClusterView {
         let mut slots: BTreeMap<u16, OpenMigration> = BTreeMap::new();
         for member in &self.members {
             let Some(cluster_nodes) = member.cluster_nodes() else { continue };
+
             // An entry of a replica is about its primary.
             let node = if member.is_primary() { Some(member.id) } else { member.primary };
             for open in &cluster_nodes.open_slots {
@@ -43,6 +44,7 @@ impl ClusterView {
                     is_left_over: true,
                     ..OpenMigration::new(MigrationMechanism::SetSlot, SlotSet::from_slots([open.slot]))
                 });
+
                 let (source, target) = match open.direction {
                     SlotDirection::Migrating => (node, Some(open.peer)),
                     SlotDirection::Importing => (Some(open.peer), node),
@@ -68,14 +70,17 @@ impl ClusterView {
                 open.target = open.target.or(entry.target);
             }
         }
+
         let mut open: Vec<OpenMigration> = by_name.into_values().collect();
         open.extend(self.unlisted_migrations(&open));
         open
     }
 
     fn received_bytes(&self, migration: &OpenMigration) -> Option<u64> {
-        let target = migration.target.filter(|_| migration.mechanism == MigrationMechanism::Atomic)?;
-        self.migration_bytes_received(target)
+        if migration.mechanism != MigrationMechanism::Atomic {
+            return None;
+        }
+        self.migration_bytes_received(migration.target?)
     }
 
     /// Bytes that a primary has received by atomic migrations since it was started. Redis counts them as replication, of
@@ -88,7 +93,10 @@ impl ClusterView {
     /// that seem empty may be closed, which deletes what they hold.
     pub fn count_keys_at(&self, id: NodeId, slots: &SlotSet) -> Option<u64> {
         let snapshot = self.member(id)?.snapshot.as_ref()?;
-        snapshot.count_keys_in(slots).filter(|_| !snapshot.has_keys_in_other_databases())
+        if snapshot.has_keys_in_other_databases() {
+            return None;
+        }
+        snapshot.count_keys_in(slots)
     }
 
     /// Slots whose keys should be counted on a node in the next poll, at most `limit`: those that it is giving away,
@@ -104,13 +112,23 @@ impl ClusterView {
 /// The slots that a primary imports, and whose present owner it has missed, each with that owner. A node ignores what its peers
 /// report about a slot that it imports. So after a failover of the source, it lists the former primary as the owner, or none.
 pub fn find_hidden_owners<'a>(view: &'a ClusterView, target: &Member) -> Vec<(u16, &'a Member)> {
-    let Some(reply) = target.cluster_nodes().filter(|_| target.is_primary()) else { return Vec::new() };
+    if !target.is_primary() {
+        return Vec::new();
+    }
+    let Some(reply) = target.cluster_nodes() else { return Vec::new() };
+
     let mut hidden = Vec::new();
     for open in reply.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing) {
         let mut owners = view.owners().filter(|owner| owner.slots.contains(open.slot));
-        let (Some(owner), None) = (owners.next(), owners.next()) else { continue };
-        let row = target.row_of(owner.id).filter(|row| row.primary.is_none() && !row.is_flagged());
-        if owner.is_up() && row.is_some_and(|row| !row.slots.contains(open.slot)) {
+        let Some(owner) = owners.next() else { continue };
+        let is_contested = owners.next().is_some();
+        if is_contested || !owner.is_up() {
+            continue;
+        }
+
+        let Some(row) = target.row_of(owner.id) else { continue };
+        let is_healthy_primary = row.primary.is_none() && !row.is_flagged();
+        if is_healthy_primary && !row.slots.contains(open.slot) {
             hidden.push((open.slot, owner));
         }
     }

@@ -9,8 +9,10 @@ use super::ClusterView;
 /// Groups the members that replied with a node table: members that report each other as healthy are in one group.
 /// Largest group first, each ascending. A member that is missing in the tables of all others is a group of its own.
 pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
-    let (members, tables) = (&view.members, &view.node_tables);
+    let members = &view.members;
+    let tables = &view.node_tables;
     let is_healthy = |table, member| view.find_row(table, member).is_some_and(|row| !row.is_flagged());
+
     let mut sets = DisjointSets((0..members.len()).collect());
     for (one, table) in tables.iter().enumerate() {
         for (other, other_table) in tables.iter().enumerate().skip(one) {
@@ -21,10 +23,12 @@ pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
             sets.join_all(first, second);
         }
     }
+
     let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for index in tables.iter().flat_map(|reported| &reported.reported_by).copied().sorted() {
         groups.entry(sets.find_lowest(index)).or_default().push(index);
     }
+
     let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
     groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
     groups
@@ -44,12 +48,15 @@ impl DisjointSets {
         let Some(first) = others.clone().next() else { return };
         let mut ones = ones.peekable();
         if ones.peek().is_some() {
-            ones.chain(others).for_each(|index| self.join(*first, *index));
+            for index in ones.chain(others) {
+                self.join(*first, *index);
+            }
         }
     }
 
     fn join(&mut self, a: usize, b: usize) {
-        let (a, b) = (self.find_lowest(a), self.find_lowest(b));
+        let a = self.find_lowest(a);
+        let b = self.find_lowest(b);
         self.0[a.max(b)] = a.min(b);
     }
 

@@ -15,7 +15,9 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
         // The shard id is queried rarely, and a replica had another one before it joined.
         indices.sort_by_key(|index| view.members[*index].id != primary);
         let name = find_name(view, &view.members_at(&indices), previous);
-        indices.into_iter().for_each(|index| view.members[index].shard = name.clone());
+        for index in indices {
+            view.members[index].shard = name.clone();
+        }
     }
 }
 
@@ -48,11 +50,13 @@ fn find_name(view: &ClusterView, nodes: &[&Member], previous: Option<&ClusterVie
     if let Some(id) = nodes.iter().find_map(|node| node.snapshot.as_ref()?.shard_id.as_ref().ok()) {
         return id.clone();
     }
+
     let first = nodes[0];
     let smallest = find_smallest_id(nodes);
     let Some(before) = previous.and_then(|previous| previous.member(first.id)) else {
         return smallest.to_string().into();
     };
+
     // No node table shows to which shard a replaced primary belongs, until it follows the new one.
     let named_after = NodeId::parse(before.shard.as_bytes())
         .and_then(|id| view.member(id))
@@ -71,5 +75,8 @@ fn find_smallest_id(nodes: &[&Member]) -> NodeId {
 }
 
 fn primary_of_shard(member: &Member) -> NodeId {
-    member.primary.filter(|_| member.role == Some(Role::Replica)).unwrap_or(member.id)
+    match member.primary {
+        Some(primary) if member.role == Some(Role::Replica) => primary,
+        _ => member.id,
+    }
 }

@@ -16,7 +16,8 @@ impl ClusterView {
     /// not reply can be one of them, if it is the only such primary.
     pub(super) fn unlisted_migrations(&self, listed: &[OpenMigration]) -> Vec<OpenMigration> {
         let listed = listed.iter().flat_map(|open| [open.source, open.target]).flatten().collect_vec();
-        let (mut sources, mut targets) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
+        let mut targets = Vec::new();
         for member in self.primaries().filter(|member| !listed.contains(&member.id)) {
             match member.snapshot.as_deref().and_then(find_side) {
                 Some(MigrationSide::Source) => sources.push(member.id),
@@ -24,6 +25,7 @@ impl ClusterView {
                 None => {}
             }
         }
+
         let not_replying = self.primaries().filter(|member| !member.is_up());
         let only_missing = not_replying.exactly_one().ok().map(|member| member.id);
         match (&sources[..], &targets[..]) {
@@ -45,6 +47,7 @@ fn find_side(snapshot: &NodeSnapshot) -> Option<MigrationSide> {
     if snapshot.migration_log.is_ok() {
         return None;
     }
+
     let info = snapshot.info.as_ref().ok()?;
     let tasks = snapshot.cluster_info.as_ref().ok().and_then(|cluster| cluster.active_migrations);
     match tasks {
@@ -52,7 +55,9 @@ fn find_side(snapshot: &NodeSnapshot) -> Option<MigrationSide> {
         Some(_) if sends_to_more_than_replicas(snapshot) => Some(MigrationSide::Source),
         Some(_) => Some(MigrationSide::Target),
         // Valkey has no number of tasks, but counts the memory of their connections.
-        None if info.unsigned("mem_cluster_slot_export") > Some(0) => Some(MigrationSide::Source),
+        None if info.unsigned("mem_cluster_slot_export").is_some_and(|bytes| bytes > 0) => {
+            Some(MigrationSide::Source)
+        }
         None => (info.unsigned("mem_cluster_slot_import")? > 0).then_some(MigrationSide::Target),
     }
 }

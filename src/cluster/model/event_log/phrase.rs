@@ -77,8 +77,9 @@ impl Event {
 }
 
 fn describe_setting_change(change: &SettingEvent) -> Vec<Part> {
-    let [before, now] =
-        [&change.before, &change.now].map(|value| name(if value.is_empty() { "\"\"" } else { value }));
+    let show = |value: &str| name(if value.is_empty() { "\"\"" } else { value });
+    let before = show(&change.before);
+    let now = show(&change.now);
     let nodes = Part::Quoted(join_first(&change.nodes, MAX_NAMED));
     vec![keyword(&change.setting), words(" changed from "), before, words(" to "), now, words(" on "), nodes]
 }
@@ -103,6 +104,7 @@ fn describe_topology_change(event: &NodeChange, cause: Option<&Stall>) -> Vec<Pa
             parts.extend([keyword("failover"), words(": replaced "), name(before), words(" as primary")]);
         }
     }
+
     if let Some(stall) = cause {
         parts.extend([words(". "), Part::Quoted(stall.describe())]);
     }

@@ -24,7 +24,11 @@ fn split_lines(text: &str) -> impl Iterator<Item = InfoLine> {
         let start = std::mem::replace(&mut next, end + 1);
         let line = bytes.get(start..end).unwrap_or_default();
         let line = line.strip_suffix(b"\r").unwrap_or(line);
-        let colon = memchr::memchr(b':', line).filter(|_| !line.starts_with(b"#"))?;
+        if line.starts_with(b"#") {
+            return None;
+        }
+
+        let colon = memchr::memchr(b':', line)?;
         Some(InfoLine { key: start..start + colon, value: start + colon + 1..start + line.len() })
     })
 }
@@ -55,8 +59,11 @@ pub(super) struct Key {
 
 impl InfoLayout {
     pub(super) fn parse(text: &str) -> (Self, Values) {
-        let (mut pieces, mut keys) = (String::with_capacity(text.len()), Vec::new());
-        let (mut values, mut copied) = (Values::default(), 0);
+        let mut pieces = String::with_capacity(text.len());
+        let mut keys = Vec::new();
+        let mut values = Values::default();
+        let mut copied = 0;
+
         for line in split_lines(text) {
             let piece = pieces.len();
             pieces.push_str(text.get(copied..line.value.start).unwrap_or_default());
@@ -66,13 +73,15 @@ impl InfoLayout {
             copied = line.value.end;
             values.push(text.get(line.value).unwrap_or_default());
         }
+
         pieces.push_str(text.get(copied..).unwrap_or_default());
         (Self::new(pieces.into_boxed_str(), keys.into_boxed_slice()), values)
     }
 
     fn new(text: Box<str>, keys: Box<[Key]>) -> Self {
         let sections = text.lines().filter_map(|line| line.strip_prefix("# ")).map(Box::from).collect();
-        let (lines, hasher) = (HashTable::new(), RandomState::default());
+        let lines = HashTable::new();
+        let hasher = RandomState::default();
         let mut layout = Self { text, keys, lines, hasher, initials: OnceLock::new(), sections };
         let mut lines = HashTable::with_capacity(layout.keys.len());
         for line in 0..layout.keys.len() as u32 {
@@ -117,14 +126,17 @@ impl InfoLayout {
 
     /// Extracts the values from a text of this layout; `None` if the text has another layout.
     pub(super) fn extract_values(&self, text: &str) -> Option<Values> {
-        let (mut rest, pieces) = (text.as_bytes(), self.text.as_bytes());
+        let mut rest = text.as_bytes();
+        let pieces = self.text.as_bytes();
         let mut values = Vec::with_capacity(text.len().checked_sub(self.text.len())? + WORD);
         let mut ends = Vec::with_capacity(self.keys.len());
+
         for key in &self.keys {
             rest = rest.strip_prefix(&pieces[key.piece as usize..=key.colon as usize])?;
             rest = &rest[copy_value(rest, &mut values)..];
             ends.push(values.len() as u32);
         }
+
         let tail = self.keys.last().map_or(0, |key| key.colon as usize + 1);
         if rest != &pieces[tail..] {
             return None;
@@ -142,6 +154,7 @@ impl InfoLayout {
 fn copy_value(text: &[u8], values: &mut Vec<u8>) -> usize {
     let start = values.len();
     let (words, rest) = text.as_chunks::<WORD>();
+
     let end = 'search: {
         for (index, word) in words.iter().enumerate() {
             values.extend_from_slice(word);
@@ -152,6 +165,7 @@ fn copy_value(text: &[u8], values: &mut Vec<u8>) -> usize {
         values.extend_from_slice(rest);
         words.len() * WORD + rest.iter().take_while(|byte| **byte != b'\n').count()
     };
+
     let length = end - usize::from(text[..end].ends_with(b"\r"));
     values.truncate(start + length);
     length

@@ -31,7 +31,8 @@ pub struct CallCounts([u64; 4]);
 impl CallCounts {
     /// Parses `calls=1,usec=2,…`. It reads bytes, because a poll can have 60 such lines for each node.
     fn parse(line: &str) -> Self {
-        let (mut counts, mut rest) = ([MISSING; 4], line.as_bytes());
+        let mut counts = [MISSING; 4];
+        let mut rest = line.as_bytes();
         while !rest.is_empty() {
             let mut fields =
                 [&b"calls="[..], b"usec=", b"rejected_calls=", b"failed_calls="].into_iter().enumerate();
@@ -39,6 +40,7 @@ impl CallCounts {
             let value = field.map_or(rest, |(_, value)| value);
             let (value, more) =
                 value.split_at(value.iter().position(|byte| *byte == b',').unwrap_or(value.len()));
+
             if let Some((field, _)) = field {
                 counts[field] = parse_digits(value).unwrap_or(MISSING);
             }
@@ -117,6 +119,7 @@ impl CommandCounts {
             Some(previous) => Arc::clone(&previous.commands),
             None => Arc::new(CommandList::from_info(info, find_name)),
         };
+
         let mut short = vec![ShortCounts::default(); commands.names.len()];
         let mut full = Vec::with_capacity(previous.map_or(0, |previous| previous.full.len()));
         for (index, place) in short.iter_mut().enumerate() {

@@ -101,10 +101,12 @@ impl MoveTracker {
                 self.holders.insert(event.id, Holder { has_failed: false, ..holder });
             }
         }
+
         self.detect_moves(view, migrations);
         for owner in view.owners() {
             self.update_holder(view, owner, &mut to_count);
         }
+
         for mut moved in std::mem::take(&mut self.moves) {
             let age = view.polled_at.seconds_since(moved.loss.seen_at);
             match self.count_arrived(&mut moved, view, &mut to_count) {
@@ -120,14 +122,17 @@ impl MoveTracker {
                 _ => self.moves.push(moved),
             }
         }
+
         for mut open in std::mem::take(&mut self.losses) {
             let slots = &open.loss.slots;
             let counted =
                 owners_of(view, slots).all(|owner| self.is_counted(owner)).then(|| self.sum_counts(slots));
-            if open.update(view, counted, &mut to_count) {
+            let is_still_open = open.update(view, counted, &mut to_count);
+            if is_still_open {
                 self.losses.push(open);
             }
         }
+
         (self.losses.iter().map(|open| open.loss.clone()).collect(), to_count)
     }
 
@@ -160,24 +165,32 @@ impl MoveTracker {
                 Some(member) => holder.slots.difference(&member.slots),
                 None => holder.slots.clone(),
             };
-            left.extend(released.intersection(&view.coverage.covered).non_empty().map(|slots| (*id, slots)));
+            if let Some(slots) = released.intersection(&view.coverage.covered).non_empty() {
+                left.push((*id, slots));
+            }
         }
+
         for (id, slots) in left {
             self.add_move(view, id, slots);
         }
+
         self.holders.retain(|_, holder| !holder.slots.is_empty());
         self.counted_totals.retain(|id, _| view.member(*id).is_some());
     }
 
     fn add_move(&mut self, view: &ClusterView, id: NodeId, slots: SlotSet) {
-        let (holder, now) = (&self.holders[&id], view.polled_at);
-        let (kept, unseen) = (holder.slots.difference(&slots), now.seconds_since(holder.replied_at));
+        let holder = &self.holders[&id];
+        let now = view.polled_at;
+        let kept = holder.slots.difference(&slots);
+        let unseen = now.seconds_since(holder.replied_at);
         let is_back = view.member(id).is_some_and(|old| old.info().is_some());
+
         // A node without slots may have been its replica.
         let is_without_keys = holder.has_failed
             && !holder.was_migrating
             && !is_back
             && owners_of(view, &slots).all(|new| self.holders.contains_key(&new.id));
+
         let is_same = |moved: &Move| {
             moved.loss.old_owner == id && now.seconds_since(moved.loss.seen_at) < MAX_MOVE_TIME
         };
@@ -200,13 +213,18 @@ impl MoveTracker {
             unchanged_polls: 0,
             uncounted: SlotSet::new(),
         });
+
         let outside_kept = holder.keys.remaining_after(unseen).saturating_sub(self.sum_counts(&kept));
         let is_all = kept.is_empty() && !holder.is_total_outdated;
         let keys = if is_all { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
         moved.loss.keys_before = moved.loss.keys_before.saturating_add(keys).min(moved.before[&id]);
         moved.loss.slots = moved.loss.slots.union(&slots);
-        (moved.unchanged_polls, moved.uncounted) = (0, moved.loss.slots.clone());
-        self.moves.extend(Some(moved).filter(|_| holder.has_failed || unseen < MAX_COMPARED_TIME));
+        moved.unchanged_polls = 0;
+        moved.uncounted = moved.loss.slots.clone();
+        if holder.has_failed || unseen < MAX_COMPARED_TIME {
+            self.moves.push(moved);
+        }
+
         if let Some(holder) = self.holders.get_mut(&id) {
             holder.slots = kept;
             holder.is_total_outdated |= !is_without_keys && !is_back;
@@ -219,17 +237,21 @@ impl MoveTracker {
         owner: &Member,
         to_count: &mut BTreeSet<NodeId>,
     ) -> Option<()> {
-        let (snapshot, total) = (owner.snapshot.as_ref()?, count_keys(owner)?);
+        let snapshot = owner.snapshot.as_ref()?;
+        let total = count_keys(owner)?;
+
         if let Ok(count) = &snapshot.full_key_count {
             self.store_count(&count.slots.intersection(&owner.slots), &count.keys_by_slot);
             // Keys may have been written during the count.
             let uncounted = count_first_database(snapshot).saturating_sub(count.total_keys);
             self.counted_totals.insert(owner.id, total.saturating_sub(uncounted));
         }
+
         // It has twice as many keys as were counted.
         if self.counted_totals.get(&owner.id).is_some_and(|counted| is_loss(total, *counted)) {
             to_count.insert(owner.id);
         }
+
         // It has released slots that nobody owns yet, or claims those of the replica that replaced it.
         let last = self.holders.get(&owner.id).filter(|holder| holder.slots != owner.slots);
         if last.is_some_and(|holder| !holder.slots.difference(&owner.slots).is_empty())
@@ -237,6 +259,7 @@ impl MoveTracker {
         {
             return None;
         }
+
         let holder = Holder {
             label: owner.label.clone(),
             shard: owner.shard.clone(),
@@ -256,12 +279,18 @@ impl MoveTracker {
         for moved in self.moves.iter_mut().filter(|moved| moved.unchanged_polls >= SETTLED_POLLS) {
             moved.uncounted = moved.uncounted.difference(slots);
         }
-        self.losses.iter_mut().for_each(|open| open.add_count(slots));
+        for open in &mut self.losses {
+            open.add_count(slots);
+        }
+
         if self.counts.is_empty() && keys_by_slot.iter().all(|(_, keys)| *keys == 0) {
             return;
         }
+
         self.counts.resize(SLOT_COUNT.into(), 0);
-        slots.iter().for_each(|slot| self.counts[usize::from(slot)] = 0);
+        for slot in slots.iter() {
+            self.counts[usize::from(slot)] = 0;
+        }
         for (slot, keys) in keys_by_slot.iter().filter(|(slot, _)| slots.contains(*slot)) {
             self.counts[usize::from(*slot)] = u32::try_from(*keys).unwrap_or(u32::MAX);
         }
@@ -275,12 +304,14 @@ impl MoveTracker {
         to_count: &mut BTreeSet<NodeId>,
     ) -> Option<u64> {
         moved.unchanged_polls += 1;
-        let (mut totals, mut in_first_database) = (KeysByNode::new(), 0u64);
+        let mut totals = KeysByNode::new();
+        let mut in_first_database = 0u64;
         for owner in owners_of(view, &moved.loss.slots) {
             totals.insert(owner.id, count_keys(owner)?);
             in_first_database =
                 in_first_database.saturating_add(count_first_database(owner.snapshot.as_ref()?));
         }
+
         let highest = moved.add_totals(totals);
         if moved.unchanged_polls < SETTLED_POLLS
             || moved.loss.keys_before < MIN_LOST_KEYS
@@ -291,14 +322,18 @@ impl MoveTracker {
         if moved.is_without_keys {
             return Some(0);
         }
+
         if moved.uncounted.is_empty() {
             // Keys of other databases are not counted, nor those that clients have deleted since.
             return Some(
                 self.sum_counts(&moved.loss.slots).saturating_add(highest.saturating_sub(in_first_database)),
             );
         }
+
         // The old owner may have kept the keys.
-        to_count.extend((moved.unchanged_polls == SETTLED_POLLS).then_some(moved.loss.old_owner));
+        if moved.unchanged_polls == SETTLED_POLLS {
+            to_count.insert(moved.loss.old_owner);
+        }
         to_count.extend(owners_of(view, &moved.uncounted).map(|owner| owner.id));
         is_loss(moved.loss.keys_before, highest).then_some(highest)
     }

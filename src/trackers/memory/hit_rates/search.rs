@@ -51,15 +51,18 @@ impl Comparison {
 
 /// Finds a decrease of the hit rate that has come with evictions, and that lasts. `earlier` is the time before the first step.
 pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bool) -> Option<Comparison> {
-    let (mut recent, mut best) = (Counts::default(), None::<Comparison>);
+    let mut recent = Counts::default();
+    let mut best = None::<Comparison>;
     for (start, step) in steps.iter().enumerate().rev() {
         if recent.covers(MAX_SECONDS) {
             break;
         }
         recent = recent.plus(*step);
-        let may_count = match has_lost_keys {
-            true => recent.covers(MIN_SECONDS_AFTER_LOSS),
-            false => recent.covers(MIN_SECONDS) && recent.evicted > 0.0,
+
+        let may_count = if has_lost_keys {
+            recent.covers(MIN_SECONDS_AFTER_LOSS)
+        } else {
+            recent.covers(MIN_SECONDS) && recent.evicted > 0.0
         };
         if may_count
             && let Some(found) = compare(earlier, steps, start, recent)
@@ -70,6 +73,7 @@ pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bo
             best = Some(found);
         }
     }
+
     best.filter(|best| {
         let before = sum_past(earlier, &steps[..best.start], best.recent.seconds);
         best.difference >= MIN_DIFFERENCE * measure_dispersion(steps) && is_harmful(best, before)
@@ -86,15 +90,19 @@ pub(super) fn sum_past(earlier: Counts, steps: &[Counts], seconds: f32) -> Count
 /// find all of its keys or none. The median ignores the steps at which the hit rate has really changed.
 pub(super) fn measure_dispersion(steps: &[Counts]) -> f64 {
     let with_reads = Vec::from_iter(steps.iter().filter(|step| step.reads() > 0.0));
-    let differences = Vec::from_iter(with_reads.windows(2).map(|pair| pair[0].measure_difference(*pair[1])));
     // The median of a few values may be the real change.
-    let median = lower_median(differences).filter(|_| with_reads.len() > 2);
-    median.map_or(1.0, |median| (median / MEDIAN_BY_CHANCE).max(1.0))
+    if with_reads.len() <= 2 {
+        return 1.0;
+    }
+
+    let differences = Vec::from_iter(with_reads.windows(2).map(|pair| pair[0].measure_difference(*pair[1])));
+    lower_median(differences).map_or(1.0, |median| (median / MEDIAN_BY_CHANCE).max(1.0))
 }
 
 fn compare(earlier: Counts, steps: &[Counts], start: usize, recent: Counts) -> Option<Comparison> {
     let past = sum_past(earlier, &steps[..start], recent.seconds.max(USUAL_SECONDS));
-    let (usual, hit_rate) = (past.hit_rate()?, recent.hit_rate()?);
+    let usual = past.hit_rate()?;
+    let hit_rate = recent.hit_rate()?;
     (usual - hit_rate >= MIN_DECREASE).then(|| Comparison {
         start,
         usual,
@@ -106,7 +114,8 @@ fn compare(earlier: Counts, steps: &[Counts], start: usize, recent: Counts) -> O
 
 /// Whether the hit rate was low for most of the time with reads, and still is.
 fn has_stayed_low(found: &Comparison, steps: &[Counts]) -> bool {
-    let (mut low, mut all) = (0.0, 0.0);
+    let mut low = 0.0;
+    let mut all = 0.0;
     for step in steps.iter().filter(|step| step.reads() > 0.0) {
         low += if found.is_low(*step) { step.seconds } else { 0.0 };
         all += step.seconds;

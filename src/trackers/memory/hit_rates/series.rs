@@ -90,12 +90,15 @@ impl Series {
         if self.steps.is_empty() {
             self.earlier = self.usual;
         }
+
         let ended = primary.and_then(|primary| self.evictions.add_poll(primary, counts.evicted, now));
         self.current = self.current.plus(self.leave_out_burst(counts));
         primary?;
+
         self.end_step(now);
         if let Some((decrease, loss)) = self.decrease.as_mut().zip(self.evictions.recent()) {
-            (decrease.lost_keys, decrease.cause) = (Some(loss.share), loss.cause);
+            decrease.lost_keys = Some(loss.share);
+            decrease.cause = loss.cause;
         }
         ended
     }
@@ -118,11 +121,13 @@ impl Series {
         if !self.current.covers(if is_urgent { SHORT_STEP_SECONDS } else { STEP_SECONDS }) {
             return;
         }
+
         if self.steps.len() == MAX_STEPS {
             self.steps.remove(0);
             self.earlier = Counts::default();
         }
         self.steps.push(std::mem::take(&mut self.current));
+
         match self.decrease {
             Some(decrease) => self.follow_decrease(decrease, now),
             None => self.look_for_decrease(now),
@@ -144,24 +149,33 @@ impl Series {
     fn look_for_decrease(&mut self, now: MonotonicTime) {
         let (past, _) = Counts::sum_newest(&self.steps, |sum| sum.covers(MIN_SECONDS));
         self.usual = sum_past(self.earlier, past, USUAL_SECONDS);
+
         let has_lost_keys = self.evictions.recent().is_some();
         let Some(found) = find_decrease(self.earlier, &self.steps, has_lost_keys) else { return };
+
         let min_reads =
             16.0 * measure_dispersion(&self.steps) as f32 / (found.usual - found.hit_rate).powi(2);
         self.steps.drain(..found.start);
         self.steps.drain(..self.steps.iter().position(|step| found.is_low(*step)).unwrap_or(0));
         let seconds: f32 = self.steps.iter().map(|step| step.seconds).sum();
         // The first low step also has reads and evictions of the time before the decrease.
-        self.steps.drain(..usize::from(self.steps.len() > 1));
+        if self.steps.len() > 1 {
+            self.steps.remove(0);
+        }
+
         let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
         let since = now.minus(std::time::Duration::from_secs(seconds as u64));
-        let (usual, cause) = (found.usual, EvictionCause::Unknown);
+        let usual = found.usual;
+        let cause = EvictionCause::Unknown;
         self.decrease = Some(Decrease { since, usual, hit_rate, lost_keys: None, cause, min_reads });
     }
 
     fn follow_decrease(&mut self, decrease: Decrease, now: MonotonicTime) {
         let recent = self.sum_recent();
-        let hit_rate = recent.hit_rate().filter(|_| recent.covers(MIN_SECONDS)).unwrap_or(decrease.hit_rate);
+        let hit_rate = match recent.hit_rate() {
+            Some(rate) if recent.covers(MIN_SECONDS) => rate,
+            _ => decrease.hit_rate,
+        };
         let is_back = self.is_enough(recent) && decrease.usual - hit_rate < MAX_REMAINING_DECREASE;
         if is_back || now.seconds_since(decrease.since) > MAX_DECREASE_SECONDS {
             // The low steps would otherwise be found again, or hide the next decrease.

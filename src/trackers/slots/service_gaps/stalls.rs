@@ -15,7 +15,7 @@ const MIN_GAP: f64 = 2.0;
 
 /// Polls in a row that an owner has missed.
 #[derive(Clone, Copy, Debug)]
-struct Silence {
+struct MissedPolls {
     since: MonotonicTime,
     /// The time that they stand for, without that of blind polls.
     seconds: f64,
@@ -23,7 +23,7 @@ struct Silence {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnerStalls {
-    silent: BTreeMap<NodeId, Silence>,
+    silent: BTreeMap<NodeId, MissedPolls>,
     /// The slow log also has stalls from before this time.
     watching_since: Option<MonotonicTime>,
 }
@@ -39,25 +39,30 @@ impl OwnerStalls {
     ) -> Vec<StalledOwner> {
         let watching_since = *self.watching_since.get_or_insert(last.polled_at);
         let elapsed = if view.is_blind() { 0.0 } else { view.polled_at.seconds_since(last.polled_at) };
-        let (earlier, mut all) = (std::mem::take(&mut self.silent), Vec::new());
+        let earlier = std::mem::take(&mut self.silent);
+        let mut all = Vec::new();
+
         for (owner, load) in view.members.iter().zip(loads).filter(|(member, _)| member.owns_slots()) {
             let silence = earlier.get(&owner.id).copied();
             if owner.info().is_none() {
-                let Silence { since, seconds } =
-                    silence.unwrap_or(Silence { since: view.polled_at, seconds: 0.0 });
-                self.silent.insert(owner.id, Silence { since, seconds: seconds + elapsed });
+                let MissedPolls { since, seconds } =
+                    silence.unwrap_or(MissedPolls { since: view.polled_at, seconds: 0.0 });
+                self.silent.insert(owner.id, MissedPolls { since, seconds: seconds + elapsed });
                 continue;
             }
+
             let stalls = Vec::from_iter(load.new_stalls.iter().filter(|stall| stall.before > watching_since));
             if stalls.is_empty() || !last.member(owner.id).is_some_and(Member::owns_slots) {
                 continue;
             }
+
             // A short stall does not show that the node was blocked during a long silence.
             let silence = silence.filter(|silence| {
                 let blocked: f64 =
                     stalls.iter().filter(|it| it.before > silence.since).map(|it| it.seconds).sum();
                 blocked * 2.0 > last.polled_at.seconds_since(silence.since)
             });
+
             let long = stalls.iter().filter(|it| it.seconds >= MIN_GAP.max(limits.node_response_seconds));
             all.push(StalledOwner {
                 owner: owner.label.clone(),
