@@ -95,7 +95,8 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     {
         return None;
     }
-    let (label, slots) = (&owner.label, format_count(owner.slots.len(), "slot"));
+    let label = &owner.label;
+    let slots = format_count(owner.slots.len(), "slot");
     let headline = match &wrong {
         Some(wrong) => format!("Address lost: the primary of {slots} announces {}.", wrong.announced),
         None => format!(

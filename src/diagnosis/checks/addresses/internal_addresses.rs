@@ -35,7 +35,8 @@ impl InternalAddresses {
             numbers = (0..nodes.len()).collect();
         }
         let own_number = numbers[nodes.iter().position(|(_, node)| node.id == reached.id)?];
-        let (mut entries, mut comment) = (Vec::new(), "");
+        let mut entries = Vec::new();
+        let mut comment = "";
         for ((inside, node), number) in nodes.into_iter().zip(numbers) {
             let target = if node.has_connect_failure() {
                 comment = "  # ports that are no seeds are guessed: compare with `docker ps`";

@@ -26,7 +26,8 @@ fn find_outdated_address<'a>(context: &Context<'a>, member: &'a Member) -> Optio
         return None;
     }
     let current = member.current_address()?;
-    let (mut peers, mut outdated) = (Vec::new(), None);
+    let mut peers = Vec::new();
+    let mut outdated = None;
     // Port 0 is no old address: the node announces it now.
     let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at != current && at.port != 0);
     for (peer, row) in context.view.matching_peer_rows(member.id, differs) {

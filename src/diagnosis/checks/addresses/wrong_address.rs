@@ -57,7 +57,8 @@ pub(in crate::checks) fn find_wrong_address<'a>(
         });
     }
     let announced = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
-    let (reached, replies_at) = (member.current_address()?, member.replies_at());
+    let reached = member.current_address()?;
+    let replies_at = member.replies_at();
     let is_set = member.setting(host_setting) == Some(&announced.host) || reached.host == announced.host;
     let is_elsewhere = reached != announced || member.target.as_ref() != replies_at;
     (is_set && is_elsewhere).then_some(WrongAddress {

@@ -88,7 +88,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report its connections"));
     };
-    let (share, allowed) = (in_use as f64 / limit as f64, context.limits.clients_ratio);
+    let share = in_use as f64 / limit as f64;
+    let allowed = context.limits.clients_ratio;
     let rejected = measure_rejections(context, node);
     let is_near = share > allowed;
     match rejected {

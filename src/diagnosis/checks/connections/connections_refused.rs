@@ -72,7 +72,8 @@ fn is_undecided(context: &Context<'_>, owner: &Member) -> bool {
 }
 
 fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
-    let (failure, refusal) = (find_connect_failure(context, owner)?, find_refusal(context, owner)?);
+    let failure = find_connect_failure(context, owner)?;
+    let refusal = find_refusal(context, owner)?;
     let slots = format_count(owner.slots.len(), "slot");
     let headline = format!("New clients refused by {owner}, the primary of {slots}.");
     let details = format!("Only new connections are affected: {}.", describe(refusal));

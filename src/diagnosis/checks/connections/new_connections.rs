@@ -79,8 +79,8 @@ pub(in crate::checks) fn is_at_connection_limit(context: &Context<'_>, member: &
 pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) -> Option<Refusal> {
     let failure =
         find_connect_failure(context, member).filter(|failure| !failure.cause.is_login_failure())?;
-    let (counters, of_monitoring) =
-        (find_new_connections(context, member), context.limits.monitoring_connections_per_second);
+    let counters = find_new_connections(context, member);
+    let of_monitoring = context.limits.monitoring_connections_per_second;
     if failure.cause == ErrorCause::CertificateExpired {
         return has_expired_for_servers(context, member).then_some(Refusal::CertificateExpired);
     }

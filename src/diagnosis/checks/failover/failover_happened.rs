@@ -41,7 +41,8 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 
 /// The failovers of one outage stay one problem when their old primaries are back. The steps look for the cause on the first of them.
 fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
-    let (view, mut failovers) = (context.view, Vec::new());
+    let view = context.view;
+    let mut failovers = Vec::new();
     for finding in findings.iter_mut().filter(|it| it.group.is_none()) {
         let Some((label, at)) = finding.after_failure.clone() else { continue };
         failovers
@@ -54,7 +55,8 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
     });
     for batch in batches.filter(|batch| batch.len() > 1) {
         let old = batch.iter().map(|(_, old, _)| *old).collect_vec();
-        let (name, when) = (format!("{} shards", old.len()), view.format_time(batch[0].0));
+        let name = format!("{} shards", old.len());
+        let when = view.format_time(batch[0].0);
         let title = format!("Failovers in {name}");
         let headline = format!("{title} at {when}.");
         let details =
@@ -82,7 +84,8 @@ const MAX_PLANNED_HANDOVERS: usize = 2;
 const MAX_STOP_DELAY: f64 = 60.0;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let (failovers, now) = (&context.history.failovers, context.view.polled_at);
+    let failovers = &context.history.failovers;
+    let now = context.view.polled_at;
     if context.is_first_poll() {
         return Unknown("the first poll shows no change".to_owned());
     }
@@ -163,7 +166,8 @@ fn write_details(context: &Context<'_>, failover: &Failover) -> String {
             format!("{impact}. Then {}.", restarts.describe_without_cause())
         }
         Some(restarts) => {
-            let (cause, process) = (restarts.describe(), restarts.describe_process());
+            let cause = restarts.describe();
+            let process = restarts.describe_process();
             format!("{impact}. {cause}.{process}")
         }
         None => {

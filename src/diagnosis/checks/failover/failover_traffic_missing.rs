@@ -32,7 +32,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Finding> {
-    let (new, ratio) = (context.view.member(traffic.new_primary)?, traffic.ratio()?);
+    let new = context.view.member(traffic.new_primary)?;
+    let ratio = traffic.ratio()?;
     let headline = format!(
         "{new} was promoted at {}, and {:.0} % of the shard's commands are still missing.",
         context.view.format_time(traffic.promoted_at),

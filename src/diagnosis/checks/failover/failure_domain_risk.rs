@@ -36,7 +36,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     // Failed nodes can neither be lost nor take over.
     let live = context.view.members.iter().filter(|member| !member.is_failed && member.role.is_some());
     let facts = &context.view.facts;
-    let (mut hosts, mut zones) = (MembersByDomain::new(), MembersByDomain::new());
+    let mut hosts = MembersByDomain::new();
+    let mut zones = MembersByDomain::new();
     for member in live.clone() {
         if let Some(address) = &member.announced_address {
             hosts.entry(&address.host).or_default().push(member);
@@ -122,7 +123,8 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     let details = format!("They would take {} with them.", losses.join(" and "));
     // So many primaries have to leave this place.
     let excess = if quorum_lost { left.count_missing() } else { 0 };
-    let (mut replicas, mut lacking) = (Vec::new(), Vec::new());
+    let mut replicas = Vec::new();
+    let mut lacking = Vec::new();
     let full = list_full_places(view, kind);
     for primary in lost.iter().copied() {
         let is_free = |place| place != find_place(primary, kind) && !full.contains(&place);

@@ -30,7 +30,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a cluster with so many voting primaries. Some pasted texts show only their number.
 pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
-    let (least, quorum) = (limits.voting_primaries, voters / 2 + 1);
+    let least = limits.voting_primaries;
+    let quorum = voters / 2 + 1;
     if voters >= least as usize {
         return None;
     }

@@ -28,7 +28,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a forecast, of this check and of `full_within_hours`.
 pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Option<Finding> {
-    let (usage, member) = (&forecast.usage, context.view.member(forecast.usage.node)?);
+    let usage = &forecast.usage;
+    let member = context.view.member(forecast.usage.node)?;
     let (what, limit, situation) = match usage.resource {
         Resource::Memory => ("Memory of", "maxmemory", "memory_grows"),
         Resource::HostMemory => ("Memory of the host of", "the host's memory", "memory_grows"),
@@ -37,12 +38,14 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         Resource::SyncBuffer => ("Buffer for full syncs of", "client-output-buffer-limit", "writes_grow"),
         Resource::MainThread => ("Main thread of", "busy_ratio", "load_grows"),
     };
-    let (used, size) = (to_amount(usage, usage.used), to_amount(usage, usage.limit));
+    let used = to_amount(usage, usage.used);
+    let size = to_amount(usage, usage.limit);
     let left = format_seconds(forecast.seconds_left());
     let mut details = String::new();
     let headline = match usage.detail {
         UsageDetail::Seconds(seconds) => {
-            let (time, rate) = (format_seconds(seconds), format_bytes((usage.used / seconds) as u64));
+            let time = format_seconds(seconds);
+            let rate = format_bytes((usage.used / seconds) as u64);
             if forecast.trend.is_some() {
                 details = format!("{time} of writes take {used} of {size} ({limit}).");
                 format!("{what} {member} too small in about {left}.")

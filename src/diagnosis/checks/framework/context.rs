@@ -180,7 +180,8 @@ impl<'a> Context<'a> {
 
     /// Whether a node refuses a command to everybody: it does not have it, or no user can be given the right to run it.
     pub(in crate::checks) fn lacks_command(&self, node: Node<'_>, command: CommandId) -> bool {
-        let (name, snapshot) = (command.definition().name, node.snapshot);
+        let name = command.definition().name;
+        let snapshot = node.snapshot;
         let is_denied = snapshot.denied_commands.iter().any(|denied| denied.command == name);
         snapshot.executed_commands.iter().any(|sent| sent.command == name && sent.succeeded.is_none())
             || (!self.view.facts.can_grant_rights && is_denied)
@@ -208,7 +209,8 @@ impl<'a> Context<'a> {
         &self,
         evaluate: impl Fn(&Self, Node<'a>) -> CheckState,
     ) -> CheckState {
-        let (mut states, mut pending) = (Vec::new(), None);
+        let mut states = Vec::new();
+        let mut pending = None;
         for node in self.replying_nodes() {
             let state = evaluate(self, node);
             if let Unknown(why) = &state

@@ -70,7 +70,8 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
     const RESERVE: f64 = 1.2;
     let mut nodes = context.nodes_of_shard(node.member);
     let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);
-    let (limit, used) = (node.maxmemory().unwrap_or(0), node.counted_memory().unwrap_or(0));
+    let limit = node.maxmemory().unwrap_or(0);
+    let used = node.counted_memory().unwrap_or(0);
     let needed = used as f64 / context.limits.memory_used_ratio;
     let raised = limit.saturating_add(free).min((needed * RESERVE) as u64);
     if (raised as f64) < needed || raised <= limit {

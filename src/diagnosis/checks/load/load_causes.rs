@@ -57,7 +57,8 @@ pub(in crate::checks) fn list_busy_peers(context: &Context<'_>, node: Node<'_>) 
 /// What takes most of the time of a node; `None` if it does not report its commands.
 pub(in crate::checks) fn find_load_cause(context: &Context<'_>, node: Node<'_>) -> Option<LoadCause> {
     let load = find_load(context, node)?;
-    let (time, usual) = (load.time_use.as_deref()?, load.usual_time_use.as_deref());
+    let time = load.time_use.as_deref()?;
+    let usual = load.usual_time_use.as_deref();
     let command = time.commands.first();
     let activity = find_main_activity(time, usual);
     let share = format_percent(time.share_of(activity).min(1.0));
@@ -210,7 +211,8 @@ fn has_slower_calls(command: &CommandTime, calls_before: Option<f64>, call_befor
     let Some((calls_before, call_before)) = calls_before.zip(call_before) else {
         return command.seconds_per_call() >= SLOW_CALL;
     };
-    let (more, slower) = (command.calls_per_second / calls_before, command.seconds_per_call() / call_before);
+    let more = command.calls_per_second / calls_before;
+    let slower = command.seconds_per_call() / call_before;
     (slower >= GROWTH && slower > more) || (more < GROWTH && command.seconds_per_call() >= SLOW_CALL)
 }
 

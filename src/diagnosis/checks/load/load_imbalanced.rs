@@ -101,7 +101,8 @@ fn find_high_load<'a>(context: &Context<'_>, load: &LoadKind, owners: &[Node<'a>
         return None;
     }
     let all = EvidenceValue::map(owners.iter().zip(values.iter().copied().map(load.to_value)));
-    let (value, mean) = ((load.to_value)(*highest), (load.to_value)(mean));
+    let value = (load.to_value)(*highest);
+    let mean = (load.to_value)(mean);
     Some(HighLoad { node: *node, name: load.name, above, value, mean, all })
 }
 

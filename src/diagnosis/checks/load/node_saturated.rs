@@ -62,7 +62,8 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
 fn describe_peers(context: &Context<'_>, node: Node<'_>) -> Option<String> {
     let peers = list_busy_peers(context, node);
     let (least, most) = peers.iter().copied().minmax().into_option()?;
-    let (least, most) = (format_busy(least), format_busy(most));
+    let least = format_busy(least);
+    let most = format_busy(most);
     let share = if least == most { most } else { format!("between {least} and {most}") };
     let who = match (node.member.is_primary(), peers.len()) {
         (true, 1) => "primary is",

@@ -100,7 +100,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
             may_wait.then(|| format!("{node} has waited for its disk, and it is not known when")),
         );
     }
-    let (took, limit) = (response.as_secs_f64(), context.limits.node_response_seconds);
+    let took = response.as_secs_f64();
+    let limit = context.limits.node_response_seconds;
     let replying = context.replying_nodes().count();
     let finding = match repeated {
         Some(stalls) => {
@@ -126,7 +127,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
 
 /// The finding for slow replies, or for one reply that `took` too long.
 fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_slow: bool) -> Finding {
-    let (slow_replies, stall) = (find_slow_replies(context, node), find_explained_stall(context, node));
+    let slow_replies = find_slow_replies(context, node);
+    let stall = find_explained_stall(context, node);
     let cause =
         find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
     let idle_time = find_time_use(context, node).filter(|_| stall.is_none());
@@ -178,8 +180,8 @@ fn describe_late_reply(
     took: f64,
     cause: Option<&LoadCause>,
 ) -> Finding {
-    let (limit, critical) =
-        (context.limits.node_response_seconds, context.limits.node_response_critical_seconds);
+    let limit = context.limits.node_response_seconds;
+    let critical = context.limits.node_response_critical_seconds;
     let mut headline =
         format!("PING took {} on {node}, more than {}", format_seconds(took), format_seconds(limit));
     if took > critical {

@@ -35,7 +35,8 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     stalls.retain(|stall| last.seconds_since(stall.before) <= STALL_WINDOW);
     let pauses = stalls.windows(2).map(|pair| pair[1].before.seconds_since(pair[0].before));
     let has_ended = context.view.polled_at.seconds_since(last) > MIN_QUIET.max(2.0 * find_long_pause(pauses));
-    let (count, seconds) = (stalls.len(), sum_seconds(&stalls));
+    let count = stalls.len();
+    let seconds = sum_seconds(&stalls);
     if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
         return None;
     }
@@ -57,7 +58,9 @@ fn sum_seconds(stalls: &[&Stall]) -> f64 {
 impl RepeatedStalls<'_> {
     pub(super) fn to_finding(&self, node: Node<'_>) -> Finding {
         let each = lower_median(self.main.iter().map(|stall| stall.seconds).collect()).unwrap_or_default();
-        let (count, total, each) = (self.count, format_short_time(self.seconds), format_short_time(each));
+        let count = self.count;
+        let total = format_short_time(self.seconds);
+        let each = format_short_time(each);
         let which =
             if self.main.len() == count { "them".to_owned() } else { format!("{} of them", self.main.len()) };
         let cause = match &self.main[0].cause {

@@ -70,7 +70,8 @@ fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<No
         own.partition(|member| member.primary.is_some_and(|primary| foreign.contains(&primary)));
     // The slots that the other cluster has taken go to a node that replicates them now, else to any that will be a primary.
     let fallback = remaining.iter().find(|member| member.is_primary()).or(captured.first());
-    let (mut heirs, mut slots) = (Vec::new(), Vec::new());
+    let mut heirs = Vec::new();
+    let mut slots = Vec::new();
     for owner in context.view.owners().filter(|owner| foreign.contains(&owner.id)) {
         heirs.extend(captured.iter().find(|member| member.primary == Some(owner.id)).or(fallback).copied());
         slots.push(owner.slots.to_argument());

@@ -54,7 +54,8 @@ fn describe_idle_primary(
     idle: &Member,
     shards: &mut [(usize, &Member)],
 ) -> Option<Finding> {
-    let (replicas, keys) = (replicas_of(context.view, idle).count(), idle.keys()?);
+    let replicas = replicas_of(context.view, idle).count();
+    let keys = idle.keys()?;
     let headline = format!(
         "Primary {idle} owns no slots and replicates nothing; it has {} and {}.",
         format_count(replicas, "replica"),

@@ -22,7 +22,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = Vec::new();
-    let (expect, view) = (context.expect, context.view);
+    let expect = context.expect;
+    let view = context.view;
     let owners = view.voting_primaries().count();
     let counts = [
         ("nodes", expect.nodes, count_live_nodes(context)),

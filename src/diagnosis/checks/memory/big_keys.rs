@@ -35,7 +35,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let mut ranges = node.size_ranges();
     ranges.retain(|range| range.from.saturating_add(range.from / 2) >= limit);
     let Some(largest) = ranges.iter().map(|range| range.from).max() else { return Clear };
-    let (mut big, mut by_type) = (0u64, Vec::new());
+    let mut big = 0u64;
+    let mut by_type = Vec::new();
     for ((database, kind), ranges) in &ranges.iter().chunk_by(|range| (range.database, range.kind)) {
         let keys = ranges.map(|range| range.keys).fold(0, u64::saturating_add);
         big = big.saturating_add(keys);

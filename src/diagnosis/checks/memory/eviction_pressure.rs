@@ -44,7 +44,8 @@ const COLLAPSE: (f64, f32) = (0.25, 200.0);
 
 /// A shard that is not measured yet keeps the check from being clear. A shard without reads does not, because that can last.
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let (mut states, mut pending) = (Vec::new(), None);
+    let mut states = Vec::new();
+    let mut pending = None;
     for node in context.replying_primaries() {
         let rates = context.history.hit_rates.get(&node.member.shard);
         let state = evaluate_primary(context, node, rates);

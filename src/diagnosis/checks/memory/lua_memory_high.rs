@@ -24,7 +24,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report the memory of its scripts"));
     };
     let scripts = node.amount("used_memory_scripts");
-    let (total, limit) = (machines.saturating_add(scripts), context.limits.lua_memory_bytes);
+    let total = machines.saturating_add(scripts);
+    let limit = context.limits.lua_memory_bytes;
     if total <= limit {
         return Clear;
     }

@@ -67,7 +67,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let needs_ttl = Eviction::parse(policy) == Eviction::KeysWithTtl;
     let evictable = node.evictable_share(policy);
     let (buffers, keys_to_keep) = node.measure_kept_memory(used, evictable);
-    let (share, allowed) = (used as f64 / limit as f64, context.limits.memory_used_ratio);
+    let share = used as f64 / limit as f64;
+    let allowed = context.limits.memory_used_ratio;
     if (buffers as f64 + keys_to_keep) / limit as f64 <= allowed {
         return Clear;
     }
@@ -141,7 +142,8 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         return Unknown(format!("the memory size of {} is not known", host.name));
     };
     let total = used.iter().map(|(_, rss)| *rss).fold(0, u64::saturating_add);
-    let (share, allowed) = (total as f64 / memory as f64, context.limits.memory_used_ratio);
+    let share = total as f64 / memory as f64;
+    let allowed = context.limits.memory_used_ratio;
     let growth = nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(possible_growth(*node)?)));
     let at_most = growth.map(|growth| total.saturating_add(growth) as f64);
     if share <= allowed || at_most.is_some_and(|bytes| bytes <= memory as f64 * MAX_BOUNDED_SHARE) {

@@ -32,7 +32,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let (Some(ratio), Some(used), Some(resident)) = (ratio, used, resident) else {
         return Unknown(format!("{node} does not report its memory"));
     };
-    let (limit, minimum_used) = (context.limits.swapping_ratio, context.limits.swapping_used_bytes);
+    let limit = context.limits.swapping_ratio;
+    let minimum_used = context.limits.swapping_used_bytes;
     let written = used.saturating_sub(unwritten_backlog(node));
     if ratio >= limit || written <= minimum_used || resident as f64 >= limit * written as f64 {
         return Clear;

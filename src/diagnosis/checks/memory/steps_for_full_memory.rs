@@ -42,8 +42,8 @@ pub(super) fn with_steps_for_full_host(
     nodes: &[Node<'_>],
     (memory, excess): (u64, u64),
 ) -> Finding {
-    let (parts, buffers) =
-        (find_host_parts(nodes, memory), find_large_buffers(nodes, MemoryLimit::Host(memory)));
+    let parts = find_host_parts(nodes, memory);
+    let buffers = find_large_buffers(nodes, MemoryLimit::Host(memory));
     finding.summary += &describe_host_parts(context, &parts);
     let finding = with_buffer_sizes(finding, &buffers);
     let avoidable = find_avoidable_part(&parts, memory, excess);

@@ -119,7 +119,8 @@ fn find_confirmed<T: Ord + Clone>(
 }
 
 fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[StalledSlots]) -> Finding {
-    let (source, target) = (context.end_label(ends.0), context.end_label(ends.1));
+    let source = context.end_label(ends.0);
+    let target = context.end_label(ends.1);
     let slots = SlotSet::union_of(stalled.iter().map(|part| &part.slots));
     let words = match stalled {
         [only] => only.description.clone(),

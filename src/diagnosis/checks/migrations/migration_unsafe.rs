@@ -22,7 +22,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let moving = context.history.migrations.iter().filter(|migration| !migration.is_left_over);
-    let (mut findings, mut unknown) = (Vec::new(), None);
+    let mut findings = Vec::new();
+    let mut unknown = None;
     for (target, open) in group_by(moving, |migration| migration.target) {
         match evaluate_target(context, target, &open) {
             Unknown(why) => unknown = Some(why),

@@ -60,7 +60,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 fn build_finding(context: &Context<'_>, node: Node<'_>, buffer: Option<(u64, u64)>, closed: f64) -> Finding {
     let mut problems = Vec::new();
     if let Some((used, limit)) = buffer {
-        let (used, limit) = (format_bytes(used), format_bytes(limit));
+        let used = format_bytes(used);
+        let limit = format_bytes(limit);
         problems.push(format!("the fullest send buffer has {used} of {limit}"));
     }
     if closed > 0.0 {

@@ -116,7 +116,8 @@ fn find_situation(error: &QueryError) -> &'static str {
 
 /// Adds what the steps name that give the former primaries their slots back. `members` are the nodes with new ids.
 fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
-    let (mut targets, mut slots) = (Vec::new(), Vec::new());
+    let mut targets = Vec::new();
+    let mut slots = Vec::new();
     for member in members.iter().filter(|member| !member.slots.is_empty()) {
         let Some(target) = &member.target else { continue };
         targets.push(target.clone());

@@ -69,7 +69,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         ));
     };
     let limits = context.limits;
-    let (nodes, timeout) = (context.view.members.len(), context.node_timeout());
+    let nodes = context.view.members.len();
+    let timeout = context.node_timeout();
     let bound = context.view.max_bus_message_rate(timeout);
     let limit = compute_gossip_limit(limits, bound);
     let is_high = rate > limit && rate - measure_pings_to_failed_peers(context, node, rate) > limit;

@@ -58,7 +58,8 @@ impl<'a> MissingRights<'a> {
 
     /// The same as shell commands, one for each node; on a managed service, the way of its provider.
     pub(super) fn shell_commands(&self, context: &Context<'_>) -> Vec<String> {
-        let (facts, command) = (&context.view.facts, self.quoted_acl_line());
+        let facts = &context.view.facts;
+        let command = self.quoted_acl_line();
         if facts.refuses_command(&command) {
             return Vec::from_iter(facts.replace_command(&command).map(|replacement| replacement.to_line()));
         }

@@ -55,8 +55,8 @@ fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
     let name = format!("{} of {} nodes", nodes.len(), view.members.len());
     let headline = format!("Some peers do not reach {name}, which reply to this exporter.");
     let details = "A partition may be forming.";
-    let (title, nodes) =
-        (format!("Broken cluster bus links ({name})"), nodes.iter().map(|node| node.id).collect());
+    let title = format!("Broken cluster bus links ({name})");
+    let nodes = nodes.iter().map(|node| node.id).collect();
     Finding::join(
         suspects,
         NodeGroup { nodes, name, title, ..NodeGroup::default() },
@@ -96,7 +96,8 @@ fn build_finding(
 ) -> Finding {
     let view = context.view;
     let flagged_by = find_flagging_peers(context, member.id, FailureFlag::Pfail);
-    let (mut labels, mut flags) = (Vec::new(), Vec::new());
+    let mut labels = Vec::new();
+    let mut flags = Vec::new();
     for (viewer, row) in &flagged_by.named {
         labels.push(viewer.to_string());
         flags.push((viewer, if row.failure_flag == FailureFlag::Fail { "fail" } else { "fail?" }));

@@ -46,7 +46,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let internal = InternalAddresses::find(context).filter(|internal| internal.concerns_all);
     let (logins, refusing) = find_refused_logins(context).unzip();
     let refusing = BTreeSet::from_iter(refusing.into_iter().flatten().map(|member| member.id));
-    let (mut findings, mut hidden) = (Vec::from_iter(logins), Vec::new());
+    let mut findings = Vec::from_iter(logins);
+    let mut hidden = Vec::new();
     for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
         let Some(finding) = evaluate_member(context, member) else { continue };
         let is_alive = member.flagged_by == 0 && finding.situation == situation::NO_CONNECTION;

@@ -45,7 +45,8 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
     let mut groups = Vec::new();
     for side in sides {
         let votes = Votes::from_nodes(view, side.iter().copied());
-        let (voters, has_quorum) = (votes.count(), votes.has_quorum());
+        let voters = votes.count();
+        let has_quorum = votes.has_quorum();
         let remark = if has_quorum { " with quorum" } else { "" };
         descriptions.push(format!("{{{}}}{remark}", side.iter().join(", ")));
         groups.push(EvidenceValue::map([

@@ -87,7 +87,8 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
     // They run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
-    let (mut wrong, mut ports) = (Vec::new(), Vec::new());
+    let mut wrong = Vec::new();
+    let mut ports = Vec::new();
     for member in &context.view.members {
         if let Some(port) = find_unannounced_bus_port(context, member, true) {
             wrong.push(member);
@@ -122,7 +123,9 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
     let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
         down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
-    let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
+    let mut to_start = Vec::new();
+    let mut to_promote = Vec::new();
+    let mut to_bring_back = Vec::new();
     for primary in stopped {
         match choose_recovery(context, primary) {
             Recovery::Promote(replica) => to_promote.push(replica),

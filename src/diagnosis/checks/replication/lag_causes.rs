@@ -148,7 +148,8 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
     if !(is_busy || (is_held_up && has_long_calls)) {
         return None;
     }
-    let (cause, time) = (find_load_cause(context, node)?, time?);
+    let cause = find_load_cause(context, node)?;
+    let time = time?;
     Some(match cause.activity {
         Activity::Waiting => (LagCause::Busy(cause.situation), cause.text),
         Activity::Commands | Activity::Network if is_applying_writes(time, cause.activity) => {

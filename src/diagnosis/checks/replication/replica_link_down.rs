@@ -52,7 +52,8 @@ fn join_held_replicas(context: &Context<'_>, findings: &mut [Finding]) {
     let name = format!("{} replicas", nodes.len());
     let headline = format!("{name} wait for full syncs that their primaries hold back.");
     let details = format!("They are {}.", join_first(&nodes, 4));
-    let (title, nodes) = (format!("Held full syncs ({name})"), nodes.iter().map(|node| node.id).collect());
+    let title = format!("Held full syncs ({name})");
+    let nodes = nodes.iter().map(|node| node.id).collect();
     Finding::join(held, NodeGroup { nodes, name, title, ..NodeGroup::default() }, &headline, &details, view);
 }
 

@@ -61,7 +61,8 @@ fn has_lagged_from_the_start(context: &Context<'_>, replica: &LaggingReplica<'_>
 }
 
 fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
-    let (limit, max_age) = (context.limits.replication_lag_bytes, context.limits.replication_lag_seconds);
+    let limit = context.limits.replication_lag_bytes;
+    let max_age = context.limits.replication_lag_seconds;
     let LaggingReplica { lag, details, primary, .. } = *replica;
     // A full sync ends with data that is as old as the sync was long.
     let is_old = details.min_seconds > max_age && !(details.is_after_link_loss && replica.is_shrinking());

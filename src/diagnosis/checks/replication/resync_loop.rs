@@ -50,7 +50,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]) -> Option<Finding> {
-    let (mut all, mut unexplained, mut cut_off) = (0u64, 0u64, 0u64);
+    let mut all = 0u64;
+    let mut unexplained = 0u64;
+    let mut cut_off = 0u64;
     for syncs in recent {
         all = all.saturating_add(syncs.count);
         unexplained = unexplained.saturating_add(syncs.count.saturating_sub(syncs.expected));
@@ -141,7 +143,8 @@ fn add_reason(
         None => describe_cause(short, failing, is_cut_off),
     };
     if let (Some(size), Some(holds)) = (backlog, holds) {
-        let (size, holds) = (format_bytes(size), format_seconds(holds));
+        let size = format_bytes(size);
+        let holds = format_seconds(holds);
         finding.summary.push_str(&format!(" The backlog of {size} holds {holds} of writes."));
     }
     finding = finding

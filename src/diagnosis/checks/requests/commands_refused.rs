@@ -65,7 +65,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
-    let (mut paged, mut refused) = (list_paged_refusals(context, node).peekable(), Vec::new());
+    let mut paged = list_paged_refusals(context, node).peekable();
+    let mut refused = Vec::new();
     if paged.peek().is_none() && context.new_errors(node, "CLUSTERDOWN").is_none() {
         return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
     }

@@ -142,7 +142,8 @@ fn add_cause<'a>(
 fn add_missing_functions<'a>(context: &Context<'a>, mut finding: Finding, node: Node<'a>) -> Finding {
     let count = |node: &Node<'_>| node.member.count_function_libraries();
     let source = context.replying_primaries().max_by_key(count).filter(|source| count(source) > count(&node));
-    let (own, most) = (count(&node), source.as_ref().and_then(count).unwrap_or(0));
+    let own = count(&node);
+    let most = source.as_ref().and_then(count).unwrap_or(0);
     let (situation, cause) = match (own, source) {
         (Some(0), Some(source)) => {
             ("functions_are_missing", format!(" This node has no function library, and {source} has {most}."))

@@ -14,7 +14,8 @@ const MIN_SECONDS: f64 = 24.0;
 /// The most frequent code of such refusals, its rate, and since when the node refuses. Other checks report a shard without a
 /// working primary.
 fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<(&'static str, f64, MonotonicTime)> {
-    let (view, requests) = (context.view, find_requests(context, node)?);
+    let view = context.view;
+    let requests = find_requests(context, node)?;
     let refusals = requests.refusing_since.iter();
     let unpaged =
         refusals.filter(|(code, _)| list_paged_refusals(context, node).all(|(paged, _)| paged != *code));

@@ -157,7 +157,10 @@ fn compare_with_minimum<'a>(
 
 /// The primaries whose requests have almost stopped without errors.
 pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<Note> {
-    let (mut stopped, mut before, mut now, mut age) = (Vec::new(), 0.0, 0.0, 0.0f64);
+    let mut stopped = Vec::new();
+    let mut before = 0.0;
+    let mut now = 0.0;
+    let mut age = 0.0f64;
     for node in context.replying_primaries() {
         let Some(requests) = find_requests(context, node).filter(|requests| !requests.has_notable_errors())
         else {

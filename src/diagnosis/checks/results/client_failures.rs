@@ -27,7 +27,8 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
         return None;
     }
     let (owners, replicas) = list_nodes(context);
-    let (mut all, is_any_stuck) = (ClientFailures::default(), is_any_stuck(&owners));
+    let mut all = ClientFailures::default();
+    let is_any_stuck = is_any_stuck(&owners);
     for owner in &owners {
         add_owner(context, &mut all, owner, is_any_stuck);
     }
@@ -90,7 +91,8 @@ fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &
 }
 
 fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNode<'_>, is_any_stuck: bool) {
-    let (before, slots) = (find_rate_before_fault(context, owner.requests), &owner.member.slots);
+    let before = find_rate_before_fault(context, owner.requests);
+    let slots = &owner.member.slots;
     all.wanted += before.map_or(0.0, |before| before.likely);
     all.is_uncounted |= before.is_none() && matches!(owner.service, Service::Down | Service::Paused);
     match owner.service {
@@ -191,7 +193,8 @@ fn refuses_new_clients(context: &Context<'_>, owner: &Member) -> bool {
 
 /// Adds what has ended since the previous poll: a failover, a pause, or a restart that no poll has shown.
 fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
-    let (history, now) = (context.history, context.view.polled_at);
+    let history = context.history;
+    let now = context.view.polled_at;
     let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
     for failover in history.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0) {
         let new = context.view.member_by_label(&failover.new_primary);
@@ -226,7 +229,8 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
 fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
     let are_missing_counted = all.failed.missing > 0.0;
     for stalled in &context.history.service.stalled {
-        let (slots, seconds) = (stalled.slots.len(), stalled.seconds - stalled.polled_seconds);
+        let slots = stalled.slots.len();
+        let seconds = stalled.seconds - stalled.polled_seconds;
         all.brief.seconds = if all.brief.slots == 0 { seconds } else { all.brief.seconds.max(seconds) };
         all.brief.slots += slots;
         all.brief.unserved[GapReason::SlowOwner as usize] += f64::from(slots) * seconds;

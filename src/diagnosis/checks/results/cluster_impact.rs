@@ -56,7 +56,10 @@ fn impact_with_failed_requests(
     replicas: &[ServingNode<'_>],
 ) -> Impact {
     let mut impact = measure_impact(context, Effect::CommandsFail, failing);
-    let (mut wanted, mut failed, mut unknown, mut is_known) = (0.0, 0.0, 0.0, true);
+    let mut wanted = 0.0;
+    let mut failed = 0.0;
+    let mut unknown = 0.0;
+    let mut is_known = true;
     let is_any_locked_out = owners.iter().any(|owner| owner.requests.is_locked_out());
     for owner in owners.iter().filter(|owner| owner.member.slots.is_disjoint(failing)) {
         let own = measure_failed_requests(context, owner, is_any_locked_out);

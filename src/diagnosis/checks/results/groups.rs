@@ -52,7 +52,8 @@ fn join_group<'a>(
     impact: Option<&[Impact]>,
 ) {
     let view = context.view;
-    let (mut parts, mut apart) = (Vec::new(), BTreeMap::new());
+    let mut parts = Vec::new();
+    let mut apart = BTreeMap::new();
     for CheckResult { check, severity, state, .. } in results {
         let CheckState::Firing(findings) = state else { continue };
         for finding in findings {

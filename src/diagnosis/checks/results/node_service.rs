@@ -26,7 +26,8 @@ pub(super) struct ServingNode<'a> {
 
 /// Returns the owners of slots, and the replicas.
 pub(super) fn list_nodes<'a>(context: &Context<'a>) -> (Vec<ServingNode<'a>>, Vec<ServingNode<'a>>) {
-    let (mut owners, mut replicas) = (Vec::new(), Vec::new());
+    let mut owners = Vec::new();
+    let mut replicas = Vec::new();
     for (member, requests, signs) in
         itertools::izip!(&context.view.members, &context.history.requests, &context.history.signs)
     {

@@ -100,7 +100,8 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
             && !(*name == "maxmemory" && is_sized_by_service(context))
             && (UNCHANGED_DEFAULTS.contains(name) || !depends_on_version(context, name))
     });
-    let (mut drifted, mut changes) = (Vec::new(), Vec::new());
+    let mut drifted = Vec::new();
+    let mut changes = Vec::new();
     for (name, scope) in differing {
         let nodes = context.replying_nodes().filter(|node| !explained.contains(&(node.member.id, *name)));
         let nodes = nodes.collect_vec();
@@ -192,7 +193,8 @@ fn build_finding(
     drifted: &[(&'static str, NodesByValue<'_>)],
     changes: &[SettingChange<'_>],
 ) -> Finding {
-    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
     for (name, values) in drifted {
         let (text, nodes) = describe_values(values);
         differences.push(format!("{name} ({text})"));
@@ -217,7 +219,8 @@ fn normalize(value: &str) -> String {
 
 /// Describes which nodes have which value: as a text, and as evidence.
 pub(super) fn describe_values(values: &NodesByValue<'_>) -> (String, EvidenceValue) {
-    let (mut texts, mut evidence) = (Vec::new(), Vec::new());
+    let mut texts = Vec::new();
+    let mut evidence = Vec::new();
     for (value, nodes) in values {
         let value = if value.is_empty() { "nothing" } else { value };
         texts.push(match &nodes[..] {

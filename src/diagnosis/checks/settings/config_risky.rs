@@ -158,7 +158,8 @@ fn build_finding(
 
 /// Whether the writes of the last minute to these nodes go on.
 fn classify_write_rate(context: &Context<'_>, labels: &BTreeSet<Arc<str>>) -> Fluctuation {
-    let (mut last_minute, mut latest) = (0.0, 0.0);
+    let mut last_minute = 0.0;
+    let mut latest = 0.0;
     for node in context.replying_primaries().filter(|node| labels.contains(&node.member.label)) {
         last_minute += context.history.write_rates.get(node.index).copied().flatten().unwrap_or(0.0);
         latest += context.rate_since_last_reply(node, "master_repl_offset").unwrap_or(0.0);

@@ -29,7 +29,8 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
         Outages::new(context.view, &context.history.flushes, !context.history.data_losses.is_empty());
     let mut found = EmergencyValues::default();
     for row in &EMERGENCY_VALUES {
-        let (mut seen, mut suspected) = (Holders::new(), Holders::new());
+        let mut seen = Holders::new();
+        let mut suspected = Holders::new();
         let of_others = find_value_of_others(context, row);
         for node in context.replying_nodes().filter(|node| node.setting(row.setting) == Some(row.value)) {
             let id = node.member.id;

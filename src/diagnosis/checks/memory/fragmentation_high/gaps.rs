@@ -35,7 +35,8 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
         let remedy = "between objects; this build cannot defragment: fail over, then restart it";
         return Cause::new("needs_restart", format!("{why}, so {gaps} stay"), remedy);
     }
-    let (history, setting) = (find_history(context, node), node.setting("activedefrag"));
+    let history = find_history(context, node);
+    let setting = node.setting("activedefrag");
     let is_running = node.amount("active_defrag_running") > 0;
     if !is_running && let Some(cause) = explain_thresholds(node, &gaps).filter(|_| setting == Some("yes")) {
         return cause;
@@ -86,7 +87,8 @@ fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
     let bytes = node.amount("allocator_frag_bytes");
     let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
     let format_percentage: fn(u64) -> String = |percent| format!("{percent} %");
-    let (mut names, mut changes) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut changes = Vec::new();
     for (setting, waste, default, format) in [
         ("active-defrag-threshold-lower", percent, 10, format_percentage),
         ("active-defrag-ignore-bytes", bytes, 100 << 20, format_bytes),

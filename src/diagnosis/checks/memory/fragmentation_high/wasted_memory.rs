@@ -27,7 +27,8 @@ pub(super) struct WastedMemory {
 impl WastedMemory {
     /// `scripts` are the bytes beyond the used memory that belong to scripts. `total` does not contain them.
     pub(super) fn from_info(node: Node<'_>, total: u64, scripts: u64) -> Self {
-        let (allocated, outside) = (node.amount("allocator_allocated"), node.amount("rss_overhead_bytes"));
+        let allocated = node.amount("allocator_allocated");
+        let outside = node.amount("rss_overhead_bytes");
         let gaps = node.amount("allocator_active").saturating_sub(allocated);
         let not_counted = allocated.saturating_sub(node.amount("used_memory"));
         Self {

@@ -95,7 +95,8 @@ fn evaluate_failure(context: &Context<'_>, ends: SourceAndTarget, log: LogEntry<
         Some(_) => target.is_some_and(|target| owners.any(|owner| owner.shard == target.shard)),
         None => false,
     };
-    let (now, limits) = (member.snapshot.as_ref()?.server_time(context.view.wall_clock), context.limits);
+    let now = member.snapshot.as_ref()?.server_time(context.view.wall_clock);
+    let limits = context.limits;
     let updated_at = entry.updated_at.or(entry.requested_at);
     let is_old = updated_at.is_some_and(|at| now.seconds_since(at) > limits.migration_failed_seconds);
     let is_new = entry.requested_at.is_none_or(|at| now.seconds_since(at) <= limits.migration_silent_seconds);

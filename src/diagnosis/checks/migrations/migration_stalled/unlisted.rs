@@ -15,7 +15,8 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
     let atomic =
         context.history.migrations.iter().filter(|open| open.mechanism == MigrationMechanism::Atomic);
     let unlisted = atomic.filter(|open| open.slots.is_empty()).collect_vec();
-    let (mut stalled, mut unknown) = (Vec::new(), None);
+    let mut stalled = Vec::new();
+    let mut unknown = None;
     for open in &unlisted {
         let may_wait = open.source.is_none() && unlisted.iter().any(|other| !is_silent(context, other));
         match find_unknown(context, open, may_wait) {

@@ -25,10 +25,10 @@ pub(super) fn describe_group<'a>(
     impact: Option<&[Impact]>,
 ) -> (NodeGroup, GroupText) {
     let (view, (carrier, own)) = (context.view, findings[0]);
-    let (places, count) =
-        (name_places(context, away), format!("{} of {} nodes", away.ids.len(), view.members.len()));
-    let (is_cut_off, is_flagged) =
-        (away.list().any(Member::is_up), away.list().any(|node| node.flagged_by > 0));
+    let places = name_places(context, away);
+    let count = format!("{} of {} nodes", away.ids.len(), view.members.len());
+    let is_cut_off = away.list().any(Member::is_up);
+    let is_flagged = away.list().any(|node| node.flagged_by > 0);
 
     let mut sentences = Vec::new();
     if places.is_none() && away.ids.len() <= MAX_NAMED {
@@ -50,7 +50,8 @@ pub(super) fn describe_group<'a>(
             format!("{count} {state} within {}", format_seconds(measure_spread(context, away)))
         }
     };
-    let (is_place, name) = (places.is_some(), places.map_or(count, |(name, _)| name));
+    let is_place = places.is_some();
+    let name = places.map_or(count, |(name, _)| name);
     let splits = findings.iter().filter(|(check, _)| check.steps.ends_split_brain).count();
     let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
     let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
@@ -90,14 +91,17 @@ pub(super) fn describe_group<'a>(
 }
 
 fn describe_votes(view: &ClusterView) -> String {
-    let (votes, voters) = (Votes::from_best_side(view), view.voting_primaries().count());
+    let votes = Votes::from_best_side(view);
+    let voters = view.voting_primaries().count();
     let verb = choose_form(votes.count(), "is", "are");
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
     format!("Only {} of {primaries} {verb} reachable, so no failover can happen", votes.count())
 }
 
 fn describe_failovers(away: &AwayNodes<'_>) -> String {
-    let (view, mut replaced, mut waiting) = (away.view, 0, 0);
+    let view = away.view;
+    let mut replaced = 0;
+    let mut waiting = 0;
     for node in away.list() {
         if view.find_successor(node).or_else(|| find_winner(view, node)).is_some() {
             replaced += 1;

@@ -88,7 +88,8 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
         return None;
     }
     if used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
-        let (used, total) = (format_bytes(used), format_bytes(total));
+        let used = format_bytes(used);
+        let total = format_bytes(total);
         let why = match allowed.filter(|_| has_limit) {
             Some(allowed) => {
                 format!("limits of {} on a host of {total}, of which {used} are used", format_bytes(allowed))
@@ -103,7 +104,8 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
     let own = node.unsigned("used_memory_rss")?;
     let is_unlimited = !has_limit && context.limits.host_memory_bytes.is_none() && own > MAX_UNLIMITED_MEMORY;
     is_unlimited.then(|| {
-        let (own, total) = (format_bytes(own), format_bytes(total));
+        let own = format_bytes(own);
+let total = format_bytes(total);
         let why = format!(
             "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
         );
@@ -134,8 +136,9 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
     if changes.is_empty() {
         changes = enlarge_buffers_for_sync(context, node.member, written, 0);
     }
-    let (size, written, seconds) =
-        (format_bytes(size), format_bytes(written), context.limits.backlog_write_seconds);
+    let size = format_bytes(size);
+    let written = format_bytes(written);
+    let seconds = context.limits.backlog_write_seconds;
     let why = format!("{size} hold less than {seconds:.0} s of writes, {written}");
     (!changes.is_empty()).then_some(Risk::with_changes(why, changes))
 }

@@ -23,7 +23,9 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     }
     let sources = sources.iter().filter_map(|node| read_modules(*node));
     let names: BTreeSet<&str> = sources.flat_map(|(_, modules)| modules.into_keys()).collect();
-    let (mut differences, mut evidence, mut lacking) = (Vec::new(), Vec::new(), Vec::new());
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
+    let mut lacking = Vec::new();
     for name in names {
         let mut values: BTreeMap<String, Vec<Node<'_>>> = BTreeMap::new();
         for (node, modules) in &all {

@@ -26,8 +26,10 @@ type Group<'a> = BTreeMap<&'a str, Vec<Node<'a>>>;
 
 /// The finding about the settings that are not the same on these nodes.
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
-    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
-    let (mut changes, mut changed) = (Vec::new(), Vec::new());
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
+    let mut changes = Vec::new();
+    let mut changed = Vec::new();
     for (setting, is_by_shard) in CLIENT_SETTINGS {
         let mut values: BTreeMap<String, Vec<Node<'_>>> = BTreeMap::new();
         for group in find_differing_groups(nodes, setting, is_by_shard) {

@@ -25,8 +25,11 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     let wanted = wanted.sorted_by_key(|names| Arc::as_ptr(names)).dedup().flat_map(|names| names.iter());
     let differing: BTreeSet<&String> =
         wanted.filter(|name| lists.iter().any(|list| !list.contains(*name))).collect();
-    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
-    let (mut sources, mut names, mut missing) = (Vec::new(), Vec::new(), Vec::new());
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
+    let mut sources = Vec::new();
+    let mut names = Vec::new();
+    let mut missing = Vec::new();
     for name in differing.iter().take(MAX_USERS) {
         let (having, lacking): (Vec<_>, Vec<_>) = all.iter().partition(|(_, names)| names.contains(*name));
         let shown: String = replace_control_characters(name).chars().take(LONGEST_NAME).collect();
