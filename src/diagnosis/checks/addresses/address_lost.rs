@@ -58,6 +58,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let (peers, rows): (Vec<_>, Vec<_>) = find_port_zero(context.view, owner).into_iter().unzip();
     let announced = rows.first().filter(|_| !owner.is_failed)?.address.as_ref()?;
+
     let headline = format!(
         "Address lost: {} the clients of {} to {announced}.",
         format_count_with(peers.len(), "peer redirects", "peers redirect"),
@@ -95,6 +96,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     {
         return None;
     }
+
     let label = &owner.label;
     let slots = format_count(owner.slots.len(), "slot");
     let headline = match &wrong {
@@ -106,6 +108,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
             choose_form(peers.len(), "has", "have")
         ),
     };
+
     let details = match &wrong {
         Some(WrongAddress { replies_at: Some(target), .. }) => {
             format!("Clients do not reach it there. It replies at {target}.")
@@ -137,10 +140,12 @@ fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
     let first = moved.iter().find(|node| context.view.is_voting_primary(node.member.id))?;
     // One node that finds all others is enough: it tells them about each other.
     let guide = first.peers.first()?;
+
     let names = moved.iter().filter_map(|node| node.member.replies_at()).collect_vec();
     let nodes = format_count_with(moved.len(), "live node at an old address", "live nodes at old addresses");
     let headline = format!("Address lost: peers look for {nodes}.");
     let details = format!("The cluster cannot recover without help: {}.", names.iter().join(", "));
+
     let addresses =
         moved.iter().map(|node| format!("{} at {}", node.outdated, format_count(node.peers.len(), "peer")));
     let others = moved.iter().filter(|node| node.peers.iter().any(|peer| peer.id == guide.id));
@@ -163,6 +168,7 @@ fn describe_dead_end(DeadEnd { directing, owners, description }: DeadEnd<'_>) ->
         choose_form(directing.len(), "its", "their"),
         format_count_with(directing.len(), "node sends", "nodes send")
     );
+
     Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .with_magnitude(slots.share())

@@ -32,16 +32,19 @@ pub(in crate::checks) fn note_unresolved(context: &Context<'_>) -> Option<Note> 
 fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
     let resolved_names = &context.history.resolved_names;
     resolved_names.values().find(|resolves| !**resolves)?;
+
     let mut endpoints = context.view.named_endpoints();
     endpoints.retain(|(owner, name)| {
         resolved_names.get(*name) == Some(&false)
             && matches!(followed_directions(context, owner.id), Seen { .. }) == has_worked
     });
     let (_, name) = endpoints.first()?;
+
     let slots = SlotSet::union_of(endpoints.iter().map(|(owner, _)| &owner.slots));
     let count = format_count(slots.len(), "slot");
     let headline = format!("Clients of {count} are sent to host names that the exporter cannot resolve.");
     let details = format!("One of these names is {name}.");
+
     let finding = Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .with_word("HOSTNAME", quote_for_shell(name))

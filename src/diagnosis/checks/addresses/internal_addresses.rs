@@ -26,15 +26,18 @@ impl InternalAddresses {
         let reached =
             elsewhere.find(|node| is_replicating(node) || find_wrong_address(context, node).is_none())?;
         let Target::Tcp(outside) = reached.replies_at()? else { return None };
+
         let mut nodes =
             members.iter().filter_map(|node| Some((node.announced_address.as_ref()?, node))).collect_vec();
         nodes.sort_by_cached_key(|(inside, _)| (inside.host.parse::<IpAddr>().ok(), *inside));
+
         // No reply has the published ports. Most often they are the nodes' own with one offset, or else consecutive.
         let mut numbers = nodes.iter().map(|(inside, _)| usize::from(inside.port)).collect_vec();
         if numbers.iter().sorted().dedup().count() < nodes.len() {
             numbers = (0..nodes.len()).collect();
         }
         let own_number = numbers[nodes.iter().position(|(_, node)| node.id == reached.id)?];
+
         let mut entries = Vec::new();
         let mut comment = "";
         for ((inside, node), number) in nodes.into_iter().zip(numbers) {
@@ -51,6 +54,7 @@ impl InternalAddresses {
             };
             entries.push(format!("{:?}: {target:?}", inside.to_string()));
         }
+
         Some(Self {
             address_map: format!("address_map: {{{}}}{comment}", entries.join(", ")),
             concerns_all: members.iter().all(|node| !node.is_up() || node.announced_address_error.is_some()),

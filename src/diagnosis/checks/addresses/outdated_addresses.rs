@@ -25,9 +25,11 @@ fn find_outdated_address<'a>(context: &Context<'a>, member: &'a Member) -> Optio
     if !member.is_up() || member.duplicate.is_some() || find_wrong_address(context, member).is_some() {
         return None;
     }
+
     let current = member.current_address()?;
     let mut peers = Vec::new();
     let mut outdated = None;
+
     // Port 0 is no old address: the node announces it now.
     let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at != current && at.port != 0);
     for (peer, row) in context.view.matching_peer_rows(member.id, differs) {

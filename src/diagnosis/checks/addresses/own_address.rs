@@ -27,6 +27,7 @@ struct Difference<'a> {
 fn find_difference<'a>(view: &'a ClusterView, member: &'a Member) -> Option<Difference<'a>> {
     let own = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
     let has_own_host = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at.host == own.host);
+
     let is_connected =
         |(peer, row): &(&Member, &NodeRow)| !row.is_flagged() && !peer.is_disconnected_from(member.id);
     let (peer, row) = view.matching_peer_rows(member.id, |row| !has_own_host(row)).find(is_connected)?;
@@ -63,6 +64,7 @@ pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> O
         "That is {what}. Clients that get their map of slots from it look for its {} there.",
         format_count(owner.slots.len(), "slot")
     );
+
     let finding = Finding::new(Subject::node(owner), headline)
         .with_details(details)
         .with_magnitude(owner.slots.share())

@@ -41,11 +41,13 @@ pub(in crate::checks) fn find_wrong_address<'a>(
     if !is_wrong {
         return None;
     }
+
     let usual_port_setting =
         if context.view.facts.uses_tls { "cluster-announce-tls-port" } else { "cluster-announce-port" };
     let (host_setting, port_setting) = find_client_settings(context, member);
     let host_setting = host_setting.unwrap_or("cluster-announce-ip");
     let port_setting = port_setting.unwrap_or(usual_port_setting);
+
     if !member.is_up() {
         let announced = member.announced_address.as_ref()?;
         return runs_behind_closed_port(context, member).then_some(WrongAddress {
@@ -56,6 +58,7 @@ pub(in crate::checks) fn find_wrong_address<'a>(
             host_setting,
         });
     }
+
     let announced = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
     let reached = member.current_address()?;
     let replies_at = member.replies_at();
@@ -90,6 +93,7 @@ pub(super) fn has_wrong_client_address(context: &Context<'_>, member: &Member) -
     if member.announced_address_error.is_none() || find_client_settings(context, member) == (None, None) {
         return false;
     }
+
     // Clients that are sent to a host name, or to none, may use the port at another host than the exporter does.
     let host = member.target.as_ref().and_then(Target::host);
     if member.setting(ENDPOINT_TYPE) != Some("ip")
@@ -97,6 +101,7 @@ pub(super) fn has_wrong_client_address(context: &Context<'_>, member: &Member) -
     {
         return false;
     }
+
     let is_refused = member.announced_address_cause == Some(ErrorCause::ConnectionRefused);
     let mut others =
         context.view.owners().filter(|owner| owner.is_up() && owner.replies_at() == owner.target.as_ref());

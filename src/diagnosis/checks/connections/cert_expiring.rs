@@ -58,6 +58,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         node.snapshot.certificate_expiry.server.map(|end| end.seconds_since(context.view.wall_time()));
     let server = presented.or_else(|| reported_remaining_seconds(node, SERVER));
     let client = reported_remaining_seconds(node, CLIENT);
+
     let (usage, remaining) = match (server, client) {
         (Some(server), Some(client)) if client < server => ("client", client),
         (Some(server), _) => ("server", server),
@@ -70,6 +71,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     if remaining >= limit {
         return Clear;
     }
+
     let label = &node.member.label;
     let finding = start_finding(Subject::node(node.member), &format!("{label} ({usage})"), remaining, limit);
     let caused_by = (usage == "server" && remaining <= 0.0).then_some("connections_refused");

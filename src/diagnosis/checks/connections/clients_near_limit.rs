@@ -88,6 +88,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report its connections"));
     };
+
     let share = in_use as f64 / limit as f64;
     let allowed = context.limits.clients_ratio;
     let rejected = measure_rejections(context, node);
@@ -101,6 +102,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
         _ => {}
     }
+
     let mut headline =
         format!("{in_use} of {limit} connections of {node} are in use ({:.0} %)", share * 100.0);
     if let Some(rejected) = rejected.filter(|rejected| *rejected > 0.0) {
@@ -118,6 +120,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             details += &format!(" {count} of them are {what}.");
         }
     }
+
     let is_harmless = rejected.is_none_or(|rejected| rejected <= 0.0) && in_use < limit;
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
@@ -132,6 +135,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("replicas", Count(replicas))
         .with_evidence("bus_links", Count(bus))
         .with_optional_evidence("rejected", rejected.map(PerSecond));
+
     if is_at_connection_limit(context, node.member) {
         return describe_full_node(context, finding, node.member).into();
     }

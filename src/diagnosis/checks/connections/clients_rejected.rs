@@ -19,6 +19,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(evicted) = context.rate_of_last_minute(node, Counter::EvictedClients) else {
         return Unknown(format!("the counters of {node} cannot be compared with an earlier poll"));
     };
+
     if evicted > 0.0 {
         let headline = format!(
             "{evicted:.2} connections/s closed by {node}: their buffers exceed its maxmemory-clients."
@@ -30,6 +31,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             .with_optional_evidence("limit", node.setting("maxmemory-clients"))
             .into();
     }
+
     if let Some(closed) =
         context.rate_of_last_minute(node, Counter::BufferDisconnections).filter(|closed| *closed > 0.0)
     {
@@ -47,6 +49,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("limit", node.setting("client-output-buffer-limit"))
         .into();
     }
+
     // Such a replica also refuses commands of this exporter, and PINGs of others.
     let own = context.rate_of_last_minute(node, Counter::ExporterCommands).unwrap_or(0.0);
     let Some(refused) = context
@@ -55,6 +58,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Clear;
     };
+
     let headline = format!(
         "{refused:.1} commands/s refused by replica {node} with MASTERDOWN: it has no link to its primary."
     );

@@ -42,6 +42,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if !findings.is_empty() {
         return CheckState::Firing(findings);
     }
+
     let reason = match context.view.snapshots().next().map(|snapshot| &snapshot.connection_probe) {
         Some(ConnectionProbe::Off) => "connection_probes is turned off",
         Some(ConnectionProbe::NotRecorded) => "recorded replies contain no probes",
@@ -74,6 +75,7 @@ fn is_undecided(context: &Context<'_>, owner: &Member) -> bool {
 fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let failure = find_connect_failure(context, owner)?;
     let refusal = find_refusal(context, owner)?;
+
     let slots = format_count(owner.slots.len(), "slot");
     let headline = format!("New clients refused by {owner}, the primary of {slots}.");
     let details = format!("Only new connections are affected: {}.", describe(refusal));
@@ -82,6 +84,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
         .with_magnitude(owner.slots.share())
         .with_evidence("error_kind", failure.error.kind())
         .with_evidence("error", failure.error.to_string());
+
     Some(match refusal {
         Refusal::CertificateExpired => {
             let end = owner.snapshot.as_ref()?.certificate_expiry.server;

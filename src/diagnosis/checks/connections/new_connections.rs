@@ -81,12 +81,14 @@ pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) ->
         find_connect_failure(context, member).filter(|failure| !failure.cause.is_login_failure())?;
     let counters = find_new_connections(context, member);
     let of_monitoring = context.limits.monitoring_connections_per_second;
+
     if failure.cause == ErrorCause::CertificateExpired {
         return has_expired_for_servers(context, member).then_some(Refusal::CertificateExpired);
     }
     if counters.lacks_descriptors {
         return Some(Refusal::NoDescriptors);
     }
+
     let is_full = is_at_connection_limit(context, member);
     if is_full || matches!(failure.error, QueryError::Rejected(_)) {
         // Other exporters try with every poll, too.
@@ -94,6 +96,7 @@ pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) ->
         let rate = counters.rejected_per_second.filter(|rate| *rate > expected)?;
         return Some(if is_full { Refusal::LimitReached(rate) } else { Refusal::ProtectedMode(rate) });
     }
+
     let standstill = counters.standstill.filter(|standstill| standstill.usual_per_second > of_monitoring)?;
     Some(Refusal::NothingArrives(standstill))
 }

@@ -48,6 +48,7 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
         failovers
             .extend(view.member_by_label(&label).filter(|old| old.is_up()).map(|old| (at, old, finding)));
     }
+
     failovers.sort_by_key(|(at, _, finding)| (finding.situation, *at));
     let max_gap = context.node_timeout().max(context.interval.as_secs_f64() * 1.5);
     let batches = failovers.chunk_by_mut(|(at, _, one), (next_at, _, next)| {
@@ -61,6 +62,7 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
         let headline = format!("{title} at {when}.");
         let details =
             format!("Replicas took over from {}, which replied again afterwards.", join_first(&old, 4));
+
         let group = NodeGroup {
             nodes: old.iter().map(|node| node.id).collect(),
             name,
@@ -107,6 +109,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
         .with_evidence("at", context.time(last.seen_at))
         .with_evidence("uncovered", Seconds(last.uncovered_seconds))
         .with_evidence("failovers", Count(all.len() as u64));
+
     if let Some(failover) = all.iter().rfind(|it| !it.is_handover && it.awaited_node.is_none()) {
         if *failover != last {
             finding = finding
@@ -121,6 +124,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
         }
         return Some(choose_steps(context, finding, failover));
     }
+
     if all.iter().any(|failover| !failover.is_handover) {
         return Some(Finding { planning: Planning::Undecided, ..finding.in_situation("may_be_handover") });
     }
@@ -159,6 +163,7 @@ fn write_details(context: &Context<'_>, failover: &Failover) -> String {
     } else {
         "Its slots had a live owner in every poll".to_owned()
     };
+
     let restarts = Restarts::new(find_restarts(context, failover));
     let stall = find_explaining_stall(context, failover);
     let mut text = match restarts {
@@ -220,6 +225,7 @@ fn was_requested(context: &Context<'_>, failover: &Failover) -> bool {
 fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover) -> Finding {
     let new = context.view.member_by_label(&failover.new_primary);
     finding = finding.with_nodes(role::PRIMARY, new);
+
     let all = find_restarts(context, failover);
     let is_back = all.iter().all(|it| context.view.member(it.node).is_some_and(|old| old.info().is_some()));
     if let Some(restarts) = Restarts::new(all) {
@@ -231,11 +237,13 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
             return restarts.add_steps(context, finding);
         }
     }
+
     let old = context.view.member_by_label(&failover.old_primary);
     // The state files of 0.4.0 have only the seconds.
     let has_replied = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
     let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
     let is_explained = !has_kept_replying && find_explaining_stall(context, failover).is_some();
+
     finding
         .in_situation(if has_kept_replying {
             "old_primary_kept_replying"

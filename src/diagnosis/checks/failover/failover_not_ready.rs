@@ -45,6 +45,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
             Promotion::Unknown => return Unknown(format!("replica {replica} does not reply")),
         }
     }
+
     let Some((_, first)) = reasons.first() else { return Clear };
     let situation = first.situation;
     let blocked: Vec<String> =
@@ -52,6 +53,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
     let slots = format_count(primary.slots.len(), "slot");
     let headline = format!("No failover candidate for {primary}, the primary of {slots}.");
     let details = format!("{}.", blocked.join("; "));
+
     let map = reasons.iter().map(|(replica, blocker)| (replica, blocker.why.as_str()));
     let of_situation = reasons.iter().filter(|(_, blocker)| blocker.situation == situation);
     let finding = Finding::new(Subject::node(primary), headline)

@@ -44,6 +44,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> 
     if replicas.is_empty() || (!is_blocked && waited.is_none_or(|waited| waited <= allowed)) {
         return None;
     }
+
     let has_quorum = Votes::from_working(context.view).has_quorum();
     let why = match &*reasons {
         _ if !has_quorum => "there is no majority of voting primaries to elect one".to_owned(),
@@ -51,6 +52,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> 
         _ if is_blocked => "none of them can take over".to_owned(),
         _ => "the reason is only in their logs".to_owned(),
     };
+
     let duration = waited.map(|waited| format!(" for {}", format_seconds(waited))).unwrap_or_default();
     let slots = context.view.reference_row(primary.id).map_or(0, |row| row.slots.len());
     let headline = format!(
@@ -59,6 +61,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> 
         choose_form(slots, "is", "are"),
     );
     let details = format!("{} was not promoted: {why}.", replicas.iter().join(", "));
+
     let states =
         reasons.iter().map(|why| why.as_deref().unwrap_or("could be promoted as far as can be seen"));
     let failing = slots_failing_with(context, &primary.slots);

@@ -39,6 +39,7 @@ fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Fin
         context.view.format_time(traffic.promoted_at),
         (1.0 - ratio) * 100.0
     );
+
     let listed = traffic.clients.clone().filter(|_| traffic.is_redirected());
     let clients = listed.clone().and_then(Result::ok).filter(|clients| clients.count > 0);
 
@@ -51,6 +52,7 @@ fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Fin
         };
         details = format!("{who} commands to the old primary {}.", traffic.old_label);
     }
+
     let finding = Finding::new(Subject::shard(&new.shard), headline)
         .with_details(details)
         .with_magnitude((1.0 - ratio) * traffic.before)

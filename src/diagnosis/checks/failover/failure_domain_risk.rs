@@ -49,6 +49,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if hosts.is_empty() {
         return Unknown("no node announces an address".to_owned());
     }
+
     if zones.len() < 2 {
         zones.clear();
     }
@@ -63,10 +64,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         }
         hosts.clear();
     }
+
     let (hosts, unclear): (MembersByDomain<'_>, MembersByDomain<'_>) =
         hosts.into_iter().partition(|(_, members)| members.len() == 1 || is_machine(context, members));
     // Every machine is in one zone, so the loss of a machine costs no more than that of its zone.
     let has_zones = !zones.is_empty() && live.clone().all(|member| member.availability_zone().is_some());
+
     let mut seen = BTreeSet::new();
     let mut findings = Vec::new();
     for (kind, places) in [("host", hosts), ("zone", zones)] {
@@ -78,6 +81,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             }
         }
     }
+
     match unclear.keys().next() {
         Some(address) if findings.is_empty() && !has_zones => Unknown(format!(
             "whether the nodes at {address} share a machine is not known: cluster-announce-ip is set, or not readable"
@@ -108,6 +112,7 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     if !quorum_lost && uncovered.is_empty() {
         return None;
     }
+
     let mut slots = SlotSet::union_of(uncovered.iter().map(|primary| &primary.slots));
     let mut losses = Vec::new();
     if quorum_lost {
@@ -117,10 +122,12 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
         losses.push(format!("the quorum ({} of {} voting primaries)", lost.len(), voters));
     }
     losses.push(format!("slots {slots}"));
+
     let preposition = if kind == "host" { "on" } else { "in" };
     let headline =
         format!("Single point of failure: {} nodes run {preposition} {kind} {place}.", members.len());
     let details = format!("They would take {} with them.", losses.join(" and "));
+
     // So many primaries have to leave this place.
     let excess = if quorum_lost { left.count_missing() } else { 0 };
     let mut replicas = Vec::new();
@@ -137,6 +144,7 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     if replicas.len() == excess {
         lacking.retain(|primary| uncovered.iter().any(|uncovered| uncovered.id == primary.id));
     }
+
     let finding = Finding::new(Subject::slots(slots.clone(), members), headline)
         .with_details(details)
         .with_magnitude(slots.share())

@@ -50,10 +50,12 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
     if view.count_slot_maps() != 1 || context.find_no_majority().is_some() || !view.facts.shows_replicas {
         return Vec::new();
     }
+
     let voters = view.voting_members().filter(|voter| !voter.is_failed).collect_vec();
     let spare_votes = Votes::from_nodes(view, voters.iter().copied()).count_spare();
     let spare_votes = if view.facts.has_gossip { spare_votes } else { usize::MAX };
     let votes = DOMAINS.map(|domain| group_by(&voters, |voter| find_place(context, voter, domain)));
+
     let mut shards = Vec::new();
     let owners: BTreeMap<_, _> = view.voting_members().map(|owner| (&owner.shard, owner)).collect();
     for owner in owners.into_values() {
@@ -61,6 +63,7 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
         let required = owner.snapshot.as_ref().and_then(|own| own.required_replicas()).unwrap_or(0);
         let spare = replicas_in_sync(context.view, owner).count().saturating_sub(required as usize);
         let nodes = if owner.is_failed || spare_votes == 0 { 0 } else { candidates.len().min(spare) };
+
         let domains = std::array::from_fn(|index| {
             let own = find_place(context, owner, DOMAINS[index])?;
             let places: BTreeSet<_> = candidates

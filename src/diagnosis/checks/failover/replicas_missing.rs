@@ -68,6 +68,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
     if connected.len() >= wanted {
         return None;
     }
+
     let headline = format!(
         "{} connected to primary {primary}, expected {}{wanted}.",
         format_count(connected.len(), "replica"),
@@ -76,11 +77,13 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
     let states: Vec<String> =
         lost.iter().map(|member| format!("{member} {}", describe_state(member))).collect();
     let mut details = if states.is_empty() { String::new() } else { format!("{}.", states.join(", ")) };
+
     let alone = context.view.non_members.iter().filter(|node| node.is_alone);
     let alone = alone.map(|node| &node.target).collect_vec();
     if !alone.is_empty() {
         details.push_str(&format!(" In no cluster: {}.", alone.iter().join(", ")));
     }
+
     let lost_states = lost.iter().map(|member| (member, describe_state(member)));
     let finding = Finding::new(Subject::node(primary), headline)
         .with_details(details)
@@ -109,6 +112,7 @@ fn add_steps(
     if let Some(replica) = lost.iter().find(|member| member.is_up() || member.is_loading()) {
         return finding.with_nodes(role::REPLICA, [*replica]).in_situation("replica_has_no_link");
     }
+
     let is_unflagged = |node: &&&Member| node.flagged_by == 0 && node.announced_address.is_some();
     if let Some(replica) = lost.iter().find(is_unflagged).filter(|_| context.view.facts.has_gossip) {
         // Until peers flag a replica that has stopped, the steps for its missing reply come first.
@@ -117,6 +121,7 @@ fn add_steps(
             .with_nodes(role::REPLICA, [*replica])
             .in_situation("replica_is_not_online");
     }
+
     // The primary that was replaced follows nobody until it returns.
     let replaced = context.view.members.iter().filter(|member| {
         let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
@@ -127,6 +132,7 @@ fn add_steps(
     if !stopped.is_empty() {
         return finding.with_nodes(role::REPLICA, stopped).in_situation("replica_does_not_run");
     }
+
     match find_spare_replica(context, wanted) {
         Some(replica) => finding.with_nodes(role::REPLICA, [replica]).in_situation("spare_replica"),
         None => finding.in_situation("no_replica"),

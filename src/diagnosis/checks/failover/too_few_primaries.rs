@@ -35,6 +35,7 @@ pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
     if voters >= least as usize {
         return None;
     }
+
     let may_be_lost = voters.saturating_sub(quorum);
     let headline = format!(
         "{}, fewer than {least}: a failover takes a majority of {quorum}, so {} may be lost.",

@@ -38,6 +38,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         Resource::SyncBuffer => ("Buffer for full syncs of", "client-output-buffer-limit", "writes_grow"),
         Resource::MainThread => ("Main thread of", "busy_ratio", "load_grows"),
     };
+
     let used = to_amount(usage, usage.used);
     let size = to_amount(usage, usage.limit);
     let left = format_seconds(forecast.seconds_left());
@@ -60,6 +61,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         _ => format!("{what} {member} full in about {left}: {used} of {size} ({limit})."),
     };
     details.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
+
     // Only the check of the same resource explains a forecast.
     let caused_by = match usage.resource {
         Resource::Memory | Resource::HostMemory => Some("memory_exhaustion"),
@@ -67,6 +69,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         Resource::MainThread => Some("node_saturated"),
         Resource::Backlog | Resource::SyncBuffer => None,
     };
+
     let finding = Finding { caused_by, ..Finding::new(Subject::node(member), headline) }
         .with_details(details)
         .with_magnitude(1.0 / forecast.seconds_left().max(1.0))
@@ -76,6 +79,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         .with_evidence("remaining", Seconds(forecast.seconds_left()))
         .with_optional_evidence("observed", forecast.trend.map(|trend| Seconds(trend.observed_seconds())))
         .in_situation(situation);
+
     Some(match usage.resource {
         Resource::Memory | Resource::HostMemory => with_steps_for_memory(context, finding, usage, limit),
         _ => finding.with_word("SETTING", limit),
@@ -90,6 +94,7 @@ fn with_steps_for_memory(context: &Context<'_>, finding: Finding, usage: &Usage,
     {
         return with_steps_for_buffer(context, with_large_data(context, finding, None), node, buffer.kind);
     }
+
     let primary =
         context.replying_node(usage.node).and_then(|node| find_much_data(context, node, usage.used as u64));
     let finding = with_large_data(context, finding, primary).with_word("SETTING", limit);

@@ -220,6 +220,7 @@ impl<'a> Context<'a> {
             }
             states.push(state);
         }
+
         CheckState::combine(states).or_unknown(pending)
     }
 

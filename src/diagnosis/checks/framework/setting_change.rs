@@ -20,6 +20,7 @@ impl SettingChange<'_> {
         let now = read_setting(self.node, self.setting).and_then(|value| value.parse::<u64>().ok());
         // In these settings, 0 turns the limit off.
         let is_relaxed = self.value.parse().is_ok_and(|new| new == 0 || (1..new).contains(&now.unwrap_or(0)));
+
         let caution = match self.setting {
             "min-replicas-to-write" if self.value != "0" => "a primary with fewer replicas refuses writes",
             _ if is_relaxed => "",
@@ -31,6 +32,7 @@ impl SettingChange<'_> {
             "maxmemory-clients" | "timeout" => "a lower limit can close connections",
             _ => "",
         };
+
         let choice = (self.value == "VALUE").then(|| "put the right value in place of VALUE".to_owned());
         (!caution.is_empty()).then(|| format!("Caution: {caution}")).into_iter().chain(choice).join("; ")
     }

@@ -23,10 +23,12 @@ fn share_of_commands(context: &Context<'_>, slots: &SlotSet) -> Option<CommandSh
     if slots.is_empty() {
         return Some(CommandShare { ratio: 0.0, per_second: 0.0 });
     }
+
     let rates = match healthy_rates(context) {
         Seen { value, age } if age < MAX_RATE_AGE => value,
         Seen { .. } | NeverSeen => return None,
     };
+
     let all: f64 = rates.iter().map(|owner| owner.commands_per_second).sum();
     let affected = rates.iter().filter(|owner| !owner.slots.is_disjoint(slots));
     let is_measured = affected.clone().all(|owner| owner.slots.is_subset(slots));

@@ -59,10 +59,12 @@ pub(in crate::checks) fn find_load_cause(context: &Context<'_>, node: Node<'_>) 
     let load = find_load(context, node)?;
     let time = load.time_use.as_deref()?;
     let usual = load.usual_time_use.as_deref();
+
     let command = time.commands.first();
     let activity = find_main_activity(time, usual);
     let share = format_percent(time.share_of(activity).min(1.0));
     let rate = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_rate);
+
     let (text, situation) = match (activity, command) {
         (Activity::Commands, Some(command)) => describe_command(context, node, command, time, usual),
         (Activity::Commands | Activity::Network, _) => describe_traffic(context, node, time, usual),
@@ -113,11 +115,13 @@ fn describe_command(
     let call_before =
         usual.and_then(|usual| usual.find_command(&command.name)).map(CommandTime::seconds_per_call);
     let is_slower = has_slower_calls(command, calls_before, call_before);
+
     let mut figures = compare_rates(command.calls_per_second, calls_before, format_rate);
     if is_slower {
         let each = compare_rates(command.seconds_per_call(), call_before, format_short_time);
         figures = format!("each call {each}; {figures}");
     }
+
     let name = format_command(&command.name);
     let inner = describe_inner_command(command, time).unwrap_or_default();
     let slot = describe_hot_slot(context, node, time).unwrap_or_default();
@@ -146,6 +150,7 @@ fn describe_traffic(
         let text = format!("{what}{}{slot}", command.unwrap_or_default());
         return (text, "values_are_large");
     }
+
     // A published message is written once for each subscriber.
     let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
     let publish = time.commands.iter().find(|it| it.name.ends_with("publish")).filter(|_| fans_out);
@@ -176,6 +181,7 @@ fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse
     let peers = list_busy_peers(context, node);
     let are_most_busy = 2 * peers.iter().filter(|share| **share >= NO_ROOM).count() >= peers.len();
     let measured_slots = context.history.hot_slots.get(&node.snapshot.target).map_or(0, Vec::len);
+
     match find_hottest_slot(context, node, time) {
         _ if !node.member.is_primary() => "replica_is_busy",
         Some((_, ONE_SLOT..)) => "shard_is_hot",
@@ -194,12 +200,14 @@ fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
     if time.busy.cpu.is_some_and(|cpu| cpu < time.total() * min_cpu) {
         return Activity::Waiting;
     }
+
     let weigh = |activity: &Activity| {
         let growth = time.share_of(*activity) - usual.map_or(0.0, |usual| usual.share_of(*activity));
         // These two grow with any other, so an activity that is nearly as large is the more likely cause.
         let weight = if matches!(activity, Activity::Network | Activity::Waiting) { 0.5 } else { 1.0 };
         (growth.max(0.0) + time.share_of(*activity) / 4.0) * weight
     };
+
     Activity::ALL
         .into_iter()
         .max_by(|one, other| weigh(one).total_cmp(&weigh(other)))
@@ -211,6 +219,7 @@ fn has_slower_calls(command: &CommandTime, calls_before: Option<f64>, call_befor
     let Some((calls_before, call_before)) = calls_before.zip(call_before) else {
         return command.seconds_per_call() >= SLOW_CALL;
     };
+
     let more = command.calls_per_second / calls_before;
     let slower = command.seconds_per_call() / call_before;
     (slower >= GROWTH && slower > more) || (more < GROWTH && command.seconds_per_call() >= SLOW_CALL)
@@ -231,6 +240,7 @@ fn describe_waiting(time: &TimeUse) -> String {
         .commands
         .first()
         .filter(|it| it.seconds_per_call() >= LONG_CALL && it.share >= time.total() / 2.0);
+
     let during = long.map(|it| format!(", mostly during {}", format_command(&it.name))).unwrap_or_default();
     format!("its thread runs only {cpu} of the time, and waits for a disk, a processor or swap{during}")
 }

@@ -26,6 +26,7 @@ pub(in crate::checks) fn with_load_evidence(
         .with_optional_evidence("on_cpu", load.busy.and_then(|busy| busy.cpu).map(Ratio))
         .with_optional_evidence("slow_replies", load.slow_replies.map(|slow| Ratio(slow.share)))
         .with_optional_evidence("usual_response", load.slow_replies.map(|slow| Seconds(slow.usual_seconds)));
+
     let Some(time) = &load.time_use else { return finding };
     let activities = Activity::ALL.into_iter().filter(|it| time.share_of(*it) >= MIN_SHARE);
     let commands = time.commands.iter().take(MAX_LISTED).filter(|it| it.share >= MIN_SHARE);
@@ -52,12 +53,14 @@ pub(in crate::checks) fn with_slow_clients(
         }
         Some(Err(SlowLogFailure::Unsupported | SlowLogFailure::Failed)) | None => return finding,
     };
+
     let now = node.snapshot.server_time(context.view.wall_clock);
     let recent = entries.iter().filter(|entry| now.seconds_since(entry.ended_at) <= seconds);
     // A command inside a script has no client. The script has an entry of its own.
     let recent = recent.filter(|entry| !entry.client_address.starts_with('?'));
     let by_client =
         group_by(recent, |entry| (&entry.name, &entry.client_name, strip_port(&entry.client_address)));
+
     let total = |entries: &[&SlowCommand]| entries.iter().map(|entry| entry.seconds).sum::<f64>();
     let longest = by_client.values().sorted_by(|one, other| total(other).total_cmp(&total(one)));
     let lines = longest.take(MAX_LISTED).map(|entries| describe_entries(entries)).collect_vec();

@@ -151,10 +151,12 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
             stats.push((stat.slot.to_string(), EvidenceValue::map([("keys", Count(stat.keys))])));
         }
     }
+
     let data = found.iter().any(|load| load.name != COMMANDS).then_some(node);
     let fullest = data.iter().flat_map(|node| node.snapshot.slot_stats.iter().flatten());
     let fullest = fullest.map(|stat| (stat.slot.to_string(), Count(stat.keys))).collect_vec();
     let hot_keys: Vec<_> = node.snapshot.hot_keys.iter().flatten().map(describe_hot_key).collect();
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(highest.above)
@@ -165,6 +167,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
         .with_optional_evidence("hottest_slots", (!stats.is_empty()).then_some(stats))
         .with_optional_evidence("hottest_keys", (!hot_keys.is_empty()).then_some(hot_keys))
         .with_optional_evidence("slots_with_most_keys", (!fullest.is_empty()).then_some(fullest));
+
     let is_busy = found.iter().any(|load| load.name == COMMANDS);
     let finding =
         with_steps_for_commands(context, with_large_data(context, finding, data), is_busy.then_some(node));
@@ -190,6 +193,7 @@ fn has_cpu_time(stat: &SlotStat) -> bool {
 fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option<Node<'_>>) -> Finding {
     let hot_slots = busy.map_or(&[][..], |node| find_hot_slots(context, node));
     let slots = hot_slots.iter().take(SLOTS_IN_SUMMARY).map(|slot| slot.slot.to_string()).collect_vec();
+
     let mut unmeasured = Vec::new();
     for node in context.replying_nodes().filter(|node| busy.is_some() && node.member.owns_slots()) {
         if node
@@ -201,6 +205,7 @@ fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option
             unmeasured.push(node.member);
         }
     }
+
     let member = busy.map(|node| node.member);
     finding
         .with_nodes("BUSY", member)

@@ -48,6 +48,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     let mut details = cause.as_ref().map(LoadCause::to_sentence).unwrap_or_default();
     details.extend(describe_peers(context, node));
     details.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
+
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known);
     let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), headline) }
         .with_details(details)
@@ -55,6 +56,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
         .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
         .in_situation(cause.map_or(situation::CAUSE_IS_UNKNOWN, |cause| cause.situation))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));
+
     let finding = with_roles_for_load(context, finding, node);
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
 }
@@ -65,6 +67,7 @@ fn describe_peers(context: &Context<'_>, node: Node<'_>) -> Option<String> {
     let least = format_busy(least);
     let most = format_busy(most);
     let share = if least == most { most } else { format!("between {least} and {most}") };
+
     let who = match (node.member.is_primary(), peers.len()) {
         (true, 1) => "primary is",
         (true, _) => "primaries are",

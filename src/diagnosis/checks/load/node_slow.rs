@@ -88,9 +88,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     if pages_for_stalls(context, node.member) {
         return Clear;
     }
+
     let Some(response) = node.snapshot.response_time else {
         return Unknown(format!("the response time of {node} is not known"));
     };
+
     let slow_replies = find_slow_replies(context, node);
     let repeated = find_repeated_stalls(context, node);
     if !is_late(context, node) && slow_replies.is_none() && repeated.is_none() {
@@ -100,6 +102,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
             may_wait.then(|| format!("{node} has waited for its disk, and it is not known when")),
         );
     }
+
     let took = response.as_secs_f64();
     let limit = context.limits.node_response_seconds;
     let replying = context.replying_nodes().count();
@@ -114,6 +117,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         }
         None => explain_replies(context, node, took, slow > 1 && 2 * slow > replying),
     };
+
     let finding = finding
         .with_evidence("response", Seconds(took))
         .with_evidence("limit", Seconds(limit))
@@ -132,11 +136,13 @@ fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_sl
     let cause =
         find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
     let idle_time = find_time_use(context, node).filter(|_| stall.is_none());
+
     let mut finding = match slow_replies {
         Some(slow) => describe_slow_node(node, &slow, cause.as_ref(), idle_time),
         None => describe_late_reply(context, node, took, cause.as_ref()),
     };
     finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known) && stall.is_none();
     let finding = Finding { lacks_cause, ..finding };
     let situation = match (cause, stall) {
@@ -146,6 +152,7 @@ fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_sl
         _ if slow_replies.is_some() && idle_time.is_some() => "thread_is_idle",
         _ => "node_is_slow",
     };
+
     let finding = with_roles_for_load(context, finding, node).in_situation(situation);
     with_slow_clients(context, finding, node, RECENT_ENTRIES)
 }
@@ -182,6 +189,7 @@ fn describe_late_reply(
 ) -> Finding {
     let limit = context.limits.node_response_seconds;
     let critical = context.limits.node_response_critical_seconds;
+
     let mut headline =
         format!("PING took {} on {node}, more than {}", format_seconds(took), format_seconds(limit));
     if took > critical {
@@ -214,6 +222,7 @@ fn describe_slow_node(
 
 fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
     let delayed = context.rate_since_last_reply(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
+
     let headline =
         format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
     let finding = Finding::new(Subject::node(node.member), headline)

@@ -29,10 +29,12 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     if !serves_clients(node.member, context.history.requests.get(node.index)?) || load.is_saturated {
         return None;
     }
+
     let tolerated = find_tolerated_wait(context.limits);
     let mut stalls = load.stalls.iter().filter(|stall| stall.seconds >= tolerated).collect_vec();
     let last = stalls.last()?.before;
     stalls.retain(|stall| last.seconds_since(stall.before) <= STALL_WINDOW);
+
     let pauses = stalls.windows(2).map(|pair| pair[1].before.seconds_since(pair[0].before));
     let has_ended = context.view.polled_at.seconds_since(last) > MIN_QUIET.max(2.0 * find_long_pause(pauses));
     let count = stalls.len();
@@ -40,6 +42,7 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
         return None;
     }
+
     let first_at = stalls.first()?.before;
     let by_cause = group_by(stalls, |stall| (&stall.cause, stall.lacked_cpu)).into_values();
     let main = by_cause.max_by(|one, other| sum_seconds(one).total_cmp(&sum_seconds(other)))?;
@@ -61,6 +64,7 @@ impl RepeatedStalls<'_> {
         let count = self.count;
         let total = format_short_time(self.seconds);
         let each = format_short_time(each);
+
         let which =
             if self.main.len() == count { "them".to_owned() } else { format!("{} of them", self.main.len()) };
         let cause = match &self.main[0].cause {

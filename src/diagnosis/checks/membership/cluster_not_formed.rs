@@ -40,6 +40,7 @@ fn build_finding_for_single_nodes(context: &Context<'_>) -> Finding {
     // `redis-cli --cluster` does not understand IPv6 addresses in brackets.
     let addresses =
         alone.iter().map(|address| quote_for_shell(&address.replace(['[', ']'], "")).into_owned());
+
     let headline = match alone.len() {
         1 => "1 node replies, but it knows no other node and owns no slots.".to_owned(),
         count => format!("{count} nodes reply, but none knows another or owns slots."),
@@ -47,10 +48,12 @@ fn build_finding_for_single_nodes(context: &Context<'_>) -> Finding {
     let details = format!("In no cluster: {}.", alone.join(", "));
     let errors =
         EvidenceValue::map(view.failed_seeds.iter().map(|seed| (&seed.target, seed.error.to_string())));
+
     // The exporter only knows its seeds, which may be some of the nodes.
     let missing = MIN_NODES.saturating_sub(alone.len());
     let mut addresses = addresses.chain(std::iter::repeat_n("NEW_HOST:NEW_PORT".to_owned(), missing));
     let replicas = u32::from(alone.len() >= 2 * MIN_NODES);
+
     Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .in_situation("nodes_are_alone")
@@ -68,10 +71,12 @@ fn build_finding_without_slots(context: &Context<'_>) -> Finding {
         1 => "1 node knows no other node, owns no slots and has no keys.".to_owned(),
         count => format!("{count} nodes know each other, and none of them owns slots or has keys."),
     };
+
     let expected = context.expect.primaries.map_or(usize::MAX, |count| count.max(1) as usize);
     let primaries = context.view.primaries().filter(|member| member.is_up()).take(expected).collect_vec();
     let bound = |index: usize| (index * usize::from(SLOT_COUNT) / primaries.len()) as u16;
     let shares = (0..primaries.len()).map(|index| SlotSet::from_iter([(bound(index), bound(index + 1) - 1)]));
+
     let finding = Finding::new(Subject::cluster(), headline)
         .in_situation("nodes_without_slots")
         .with_nodes(role::PRIMARY, primaries.iter().copied())

@@ -35,6 +35,7 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
     if shared.is_empty() {
         return None;
     }
+
     let only_there = there.iter().filter(|id| context.view.member(**id).is_none()).collect_vec();
     let same = shared.len() == here.len() && only_there.is_empty();
     let headline = format!(
@@ -45,6 +46,7 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
         format_count(there.len(), "node"),
     );
     let details = if same { "Either the two are one now, or one cluster is configured twice." } else { "" };
+
     let finding = Finding::new(Subject::nodes(&shared), headline)
         .with_details(details)
         .with_magnitude(shared.len() as f64)
@@ -52,9 +54,11 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
         .with_list("in_both", shared)
         .with_list("only_here", only_here)
         .with_list("only_there", only_there);
+
     let Seen { value: before, .. } = separate_cluster(context, cluster) else {
         return Some(finding.in_situation("same_nodes_since_the_start"));
     };
+
     let foreign: BTreeSet<NodeId> = context.view.ids().filter(|id| before.contains(id)).collect();
     Some(match foreign.is_empty() {
         true => finding.in_situation("listed_by_the_other_cluster"),
@@ -68,6 +72,7 @@ fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<No
     // A node cannot forget the primary that it replicates.
     let (captured, remaining): (Vec<&Member>, Vec<&Member>) =
         own.partition(|member| member.primary.is_some_and(|primary| foreign.contains(&primary)));
+
     // The slots that the other cluster has taken go to a node that replicates them now, else to any that will be a primary.
     let fallback = remaining.iter().find(|member| member.is_primary()).or(captured.first());
     let mut heirs = Vec::new();
@@ -76,6 +81,7 @@ fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<No
         heirs.extend(captured.iter().find(|member| member.primary == Some(owner.id)).or(fallback).copied());
         slots.push(owner.slots.to_argument());
     }
+
     finding
         .in_situation("joined_by_cluster_meet")
         .with_word("FOREIGN_IDS", foreign.iter().join(" "))

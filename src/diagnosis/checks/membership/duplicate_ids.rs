@@ -35,6 +35,7 @@ fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnap
     let [original, copy] = servers;
     let [first, second] =
         servers.map(|server| format!("{} ({})", server.target, format_count(keys(server), "key")));
+
     let (subject, headline) = match &member.slots {
         slots if slots.is_empty() => {
             (Subject::node(member), format!("Duplicate node id: two servers reply as {member}."))
@@ -49,6 +50,7 @@ fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnap
         "They are {first} and {second}. One runs with a copy of the other's files, probably {}.",
         copy.target
     );
+
     let finding = Finding::new(subject, headline)
         .with_details(details)
         .with_magnitude(member.slots.share())
@@ -58,6 +60,7 @@ fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnap
         .with_map("servers", servers.map(|server| (&server.target, describe(server))))
         .with_evidence("probable_copy", copy.target.to_string())
         .with_evidence("same_id", member.id.to_string());
+
     match member.slots.is_empty() {
         true => finding,
         false => finding.with_impact(measure_impact(context, Effect::TwoPrimaries, &member.slots)),

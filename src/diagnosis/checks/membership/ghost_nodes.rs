@@ -46,12 +46,14 @@ fn ghost_reason(context: &Context<'_>, member: &Member) -> Option<&'static str> 
     if member.announced_address.is_none() {
         return Some("no address (noaddr)");
     }
+
     let mut others = context.view.members.iter().filter(|other| other.id != member.id);
     if !has_masked_address(context.view, member)
         && others.any(|other| other.label == member.label && other.is_up())
     {
         return Some("another node answers at its address");
     }
+
     if is_forgotten_by_most(context, member) {
         return Some("most nodes have forgotten it");
     }
@@ -74,12 +76,14 @@ fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str
     let peers =
         tables.flat_map(|(table, _)| &table.reported_by).sorted().map(|index| &context.view.members[*index]);
     let viewers = peers.filter(|peer| peer.is_up() && peer.id != id).collect_vec();
+
     // Two ids may share a label. The node that replies has it, and the ghost is named by its id.
     let name = if member.owns_label { member.label.to_string() } else { id.to_string() };
     let headline = format!("Ghost node {name} is still in {}.", format_count(viewers.len(), "node table"));
     let keep = reason_to_keep(context, member);
     let (situation, keep) = keep.map_or(("can_be_removed", None), |(situation, why)| (situation, Some(why)));
     let advice = keep.as_ref().map(|keep| format!("; do not run CLUSTER FORGET: {keep}")).unwrap_or_default();
+
     let role = member.role.map(Role::as_str);
     let subject = Subject { shard: Some(member.shard.clone()), ..Subject::nodes([name]) };
     let finding = Finding::new(subject, headline)
@@ -113,6 +117,7 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
         };
         return Some(("owns_slots", why));
     }
+
     let followers: Vec<&str> = view.followers(member.id).map(|follower| &*follower.label).collect();
     if let [first, others @ ..] = &followers[..] {
         let (who, verb, them) = match others.len() {
@@ -121,6 +126,7 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
         };
         return Some(("has_replicas", format!("{who} {verb} it: first let {them} follow another primary")));
     }
+
     let expected = context.limits.failover_recent_seconds;
     let why = match seconds_since_last_reply(context, member.id) {
         Some(ago) if ago > expected => return None,
@@ -149,6 +155,7 @@ fn find_open_handshakes(view: &ClusterView, member: &Member) -> Option<Finding> 
     if addresses.is_empty() {
         return None;
     }
+
     let headline = format!("{member} has {}.", format_count(addresses.len(), "open handshake"));
     let details = format!("It waits for {}.", addresses.join(", "));
     let finding = Finding::new(Subject::node(member), headline)

@@ -38,16 +38,19 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     for entry in &context.view.node_tables {
         sets.entry(node_ids(&entry.table, &ghosts)).or_default().extend(&entry.reported_by);
     }
+
     let Some(reference) = context.view.reference_table.as_deref().map(|table| node_ids(table, &ghosts))
     else {
         return context.clear_only_with_majority(Vec::new());
     };
     sets.values_mut().for_each(|viewers| viewers.sort_unstable());
     sets.remove(&reference);
+
     let mut findings = Vec::new();
     for (known, viewers) in sets.iter().sorted_by_key(|(_, viewers)| *viewers) {
         findings.push(build_finding(context, &reference, known, viewers));
     }
+
     let announced =
         context.view.members.iter().filter_map(|member| member.announced_address.as_ref()).collect();
     let members = context.view.members.iter();
@@ -79,6 +82,7 @@ fn build_finding(
         context.view.members.iter().partition(|member| reference.contains(&member.id));
     let missing = usual.iter().copied().filter(|member| !known.contains(&member.id)).collect_vec();
     let extra = others.into_iter().filter(|member| known.contains(&member.id)).collect_vec();
+
     let mut differences = Vec::new();
     if !missing.is_empty() {
         differences.push(format!("without {}", missing.iter().join(", ")));
@@ -86,6 +90,7 @@ fn build_finding(
     if !extra.is_empty() {
         differences.push(format!("with {}, unknown to the others", extra.iter().join(", ")));
     }
+
     let headline = format!(
         "Membership differs: {} {} {}, most others {}.",
         join_first(&deviating, 1),
@@ -95,6 +100,7 @@ fn build_finding(
     );
     let details =
         format!("In the node table of {}: {}.", deviating.iter().join(", "), differences.join("; "));
+
     // One node that meets a forgotten one tells the others about it.
     let (forgotten, learner) = match extra.iter().any(|member| member.is_up()) {
         true => (&extra, usual.iter().find(|member| member.is_up())),
@@ -104,6 +110,7 @@ fn build_finding(
     let disputed = missing.iter().chain(&extra).copied();
     let is_lost_owner =
         |node: &&Member| context.view.is_voting_primary(node.id) && !context.view.is_running(node);
+
     Finding::new(Subject::nodes(&deviating), headline)
         .with_details(details)
         .in_situation(if forgotten.is_empty() { "forgotten_node_does_not_reply" } else { "forgotten_nodes" })
@@ -126,6 +133,7 @@ fn find_unknown_replicas(
     if !context.view.facts.shows_replicas {
         return None;
     }
+
     let replication = primary.replication()?;
     // Port 0 is a tool that reads the replication stream. A replica that syncs on two channels has two lines.
     let lines = replication.replicas.iter().filter(|line| line.port != 0 && !is_dead(context, primary, line));
@@ -135,11 +143,13 @@ fn find_unknown_replicas(
     if connected.len() <= followers {
         return None;
     }
+
     let mut unknown = connected.clone();
     unknown.retain(|address, _| !announced.contains(address));
     if unknown.is_empty() {
         return None;
     }
+
     let servers = unknown.keys().cloned().map(Target::Tcp).collect();
     let lags =
         unknown.keys().filter_map(|address| Some((find_large_lag(context, primary, address)?, address)));
@@ -159,6 +169,7 @@ fn find_unknown_replicas(
             (headline, details, "forgotten_nodes")
         }
     };
+
     let finding = Finding::new(Subject::node(primary), headline)
         .with_details(details)
         .in_situation(situation)

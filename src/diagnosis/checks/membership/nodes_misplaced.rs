@@ -24,6 +24,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .filter(|owner| owner.is_up())
         .map(|owner| (replicas_of(context.view, owner).count(), owner))
         .collect_vec();
+
     let mut findings = Vec::new();
     let migrating = BTreeSet::from_iter(
         context.history.migrations.iter().flat_map(|it| [it.source, it.target]).flatten(),
@@ -34,6 +35,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         findings.extend(describe_idle_primary(context, idle, &mut shards));
     }
     findings.extend(find_uneven_replicas(context, &shards));
+
     for (id, at) in &context.history.returned_at {
         let Some(node) = view.member(*id).filter(|node| node.is_up() && !node.is_primary()) else { continue };
         let headline =
@@ -41,6 +43,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let finding = Finding::new(Subject::node(node), headline).in_situation("forgotten_node_is_back");
         findings.push(finding.with_evidence("returned_at", context.time(*at)));
     }
+
     // Nodes without slots may have the keys of uncovered ones.
     if view.coverage.count_uncovered() > 0 {
         return Unknown(context.find_no_majority().unwrap_or_else(|| "slots are uncovered".to_owned()));
@@ -61,15 +64,18 @@ fn describe_idle_primary(
         format_count(replicas, "replica"),
         format_count(keys, "key")
     );
+
     let finding = Finding::new(Subject::node(idle), headline)
         .with_evidence("replicas", Count(replicas as u64))
         .with_evidence("keys", Count(keys));
+
     if keys > 0 {
         return Some(finding.in_situation("primary_with_keys"));
     }
     if replicas > 0 {
         return Some(finding.in_situation("shard_without_slots"));
     }
+
     let (count, primary) = shards.iter_mut().min_by_key(|(count, _)| *count)?;
     *count += 1;
     Some(finding.in_situation("empty_primary").with_nodes(role::PRIMARY, [*primary]))

@@ -30,12 +30,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         ("primaries", expect.primaries, owners),
         ("shards", expect.primaries, view.count_shards()),
     ];
+
     for (what, expected, seen) in counts {
         let Some(expected) = expected.filter(|expected| *expected as usize != seen) else { continue };
         // With one primary per shard, the number of shards adds nothing.
         if what == "shards" && seen == owners {
             continue;
         }
+
         let count = match what {
             "nodes" => format_count(seen, "live node"),
             "primaries" => format_count_with(seen, "primary", "primaries"),
@@ -49,6 +51,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             .with_evidence("seen", Count(seen as u64));
         findings.push(finding);
     }
+
     // One finding for all numbers, since its subject is the whole cluster.
     let sizes = findings.into_iter().reduce(join_findings);
     CheckState::from_findings(sizes.into_iter().chain(compare_slot_counts(context)))
@@ -76,6 +79,7 @@ fn compare_slot_counts(context: &Context<'_>) -> Option<Finding> {
     if viewers.len() < 2 {
         return None;
     }
+
     let fewest = viewers.values().min_by_key(|nodes| nodes.len())?;
     let counts = viewers
         .iter()
@@ -83,6 +87,7 @@ fn compare_slot_counts(context: &Context<'_>) -> Option<Finding> {
         .join(", ");
     let headline = format!("Assigned slots differ between nodes, on {}.", join_first(fewest, 1));
     let details = format!("The count is {counts}.");
+
     let finding = Finding::new(Subject::nodes(fewest), headline)
         .with_details(details)
         .in_situation("different_slot_counts")

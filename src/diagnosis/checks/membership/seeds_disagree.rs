@@ -21,6 +21,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if elsewhere.is_empty() {
         return Clear;
     }
+
     let labels = elsewhere.iter().map(|node| node.target.to_string()).collect_vec();
     let subject = if labels.len() == 1 { "seed leads" } else { "seeds lead" };
     let headline = format!("{} {subject} to another cluster.", labels.len());
@@ -30,6 +31,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         view.any_replying_member()
             .map_or_else(|| "the known nodes".to_owned(), |node| node.label.to_string()),
     );
+
     let found = elsewhere.iter().map(|node| format!("node {} of a cluster of {}", node.id, node.node_count));
     // A server that starts with keys and without its nodes.conf claims the slots of those keys.
     let lone = elsewhere.iter().filter(|node| node.node_count == 1 && node.slots != SlotSet::all());

@@ -31,10 +31,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if !info.has_section("Keysizes") {
         return Unknown(format!("{node} does not report the sizes of its keys"));
     }
+
     let limit = context.limits.big_key_bytes;
     let mut ranges = node.size_ranges();
     ranges.retain(|range| range.from.saturating_add(range.from / 2) >= limit);
     let Some(largest) = ranges.iter().map(|range| range.from).max() else { return Clear };
+
     let mut big = 0u64;
     let mut by_type = Vec::new();
     for ((database, kind), ranges) in &ranges.iter().chunk_by(|range| (range.database, range.kind)) {
@@ -42,12 +44,14 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         big = big.saturating_add(keys);
         by_type.push((format!("db{database} {kind}"), Count(keys)));
     }
+
     let headline = format!(
         "Big keys on {node}: {big} of about {} or more; the largest has {} to {}.",
         format_bytes(limit),
         format_bytes(largest),
         format_bytes(largest.saturating_mul(2))
     );
+
     Finding::new(Subject::node(node.member), headline)
         .with_magnitude(largest as f64)
         .with_evidence("keys", Count(big))

@@ -56,6 +56,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         }
         states.push(state);
     }
+
     let no_primary = states.is_empty().then_some("no primary replies");
     CheckState::combine(states).or_unknown(pending).or_unknown(no_primary)
 }
@@ -69,15 +70,18 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     if maxmemory == 0 || Eviction::parse(policy) == Eviction::NoKeys {
         return Clear;
     }
+
     let Some((rates, evicted)) = rates.and_then(|rates| Some((rates, rates.evicted?))) else {
         return Unknown(format!("evictions of {node} cannot be compared with an earlier poll"));
     };
+
     let decrease = rates.decrease.map(|it| (f64::from(it.hit_rate), f64::from(it.usual), "before"));
     let decrease = decrease.or_else(|| find_collapse_in_captures(context, node, rates));
     let loss = rates.decrease.and_then(|it| Some((it.lost_keys?, it.cause)));
     let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0 || loss.is_some()) else {
         return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
+
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
     let mut details =
         format!("{:.1} % of reads find their key, {:.1} % did {when}.", hit_rate * 100.0, before * 100.0);
@@ -90,6 +94,7 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
             format!("{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}.", format_bytes(maxmemory))
         }
     };
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(before - hit_rate)
@@ -101,6 +106,7 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
         .with_evidence("hit_rate_before", Ratio(before))
         .with_optional_evidence("hit_rate_fell_at", rates.decrease.map(|it| context.time(it.since)))
         .with_evidence("keys_without_ttl", Count(keys.saturating_sub(with_ttl)));
+
     let Some((share, cause)) = loss else { return with_steps_for_full_memory(context, finding, node).into() };
     let finding = finding
         .with_evidence("evicted_share", Ratio(f64::from(share)))
@@ -130,6 +136,7 @@ fn find_doubt(node: Node<'_>, rates: &HitRate, evicted: f64) -> Option<String> {
         let may_go_on = rates.decrease.is_some() && !rates.is_measured;
         return may_go_on.then(|| format!("further polls must show whether {node} still evicts keys"));
     }
+
     let Some(share) = rates.share else {
         return Some(format!("{node} evicts keys, and had no reads that show whether they are needed"));
     };

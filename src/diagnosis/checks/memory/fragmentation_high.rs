@@ -50,16 +50,19 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     if is_loading_or_forking(node) && !(gaps::is_paused(context, node) && is_in_gaps()) {
         return Unknown(format!("{node} is loading or has a child process"));
     }
+
     let ratio = node.number("mem_fragmentation_ratio");
     let wasted = node.number("mem_fragmentation_bytes");
     let used = node.number("used_memory");
     let (Some(ratio), Some(wasted), Some(used)) = (ratio, wasted, used) else {
         return Unknown(format!("{node} does not report its fragmentation"));
     };
+
     let least = compute_fragmentation_limit(context.limits, used);
     if ratio <= limit || wasted <= least {
         return Clear;
     }
+
     let scripts = node.script_engine_memory().1;
     // Their heap has gaps of its own: it takes up to twice what they use.
     let scripts = if scripts > context.limits.lua_memory_bytes { scripts.saturating_mul(2) } else { 0 };
@@ -74,6 +77,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
 
     let split = WastedMemory::from_info(node, wasted, scripts);
     let cause = split.find_cause(context, node);
+
     let headline = format!(
         "{node} wastes {} through fragmentation, with {} in use.",
         format_bytes(wasted),

@@ -9,11 +9,13 @@ use rce_trackers::node_states::Contents;
 pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
     let Seen { value: before, .. } = memory_before_growth(context, node.member.id) else { return finding };
     let Some(now) = Contents::from_node(node) else { return finding };
+
     let half = (now.size - before.size) / 2.0;
     let growth = |get: fn(&Contents) -> u64| get(&now).saturating_sub(get(before)) as f64;
     let compare = |get: fn(&Contents) -> u64, format: fn(u64) -> String| {
         format!("from {} to {}", format(get(before)), format(get(&now)))
     };
+
     let key_size = measure_key_size(&now) as f64;
     let (what, are_more) = if growth(|it| it.buffers) >= half {
         (format!("buffers grew {}", compare(|it| it.buffers, format_bytes)), false)
@@ -29,6 +31,7 @@ pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding
     } else {
         return finding;
     };
+
     let place = if finding.subject.nodes == [node.member.label.clone()] {
         String::new()
     } else {
@@ -36,6 +39,7 @@ pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding
     };
     finding.summary +=
         &format!(" In the last {}, {what}{place}.", format_seconds(now.at.seconds_since(before.at)));
+
     match are_more && node.find_big_keys().is_none() {
         true => finding.with_nodes("FULL", []).with_nodes("NUMEROUS", [node.member]),
         false => finding,

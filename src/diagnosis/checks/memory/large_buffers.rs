@@ -52,6 +52,7 @@ pub(super) fn find_large_buffers<'a>(nodes: &[Node<'a>], limit: MemoryLimit) -> 
         MemoryLimit::Maxmemory(size) => (&BufferKind::IN_MAXMEMORY[..], size as f64),
         MemoryLimit::Host(size) => (&BufferKind::ALL[..], size as f64),
     };
+
     let mut buffers = Vec::new();
     for &kind in kinds {
         let sizes = nodes.iter().map(|node| (measure(*node, kind, limit), *node));
@@ -62,6 +63,7 @@ pub(super) fn find_large_buffers<'a>(nodes: &[Node<'a>], limit: MemoryLimit) -> 
             node,
         }));
     }
+
     buffers.sort_by_key(|buffer| std::cmp::Reverse(buffer.bytes));
     let sum: f64 = buffers.iter().map(|buffer| buffer.bytes as f64).sum();
     let is_reason = sum > size * LARGE_SHARE * 2.0

@@ -36,12 +36,14 @@ pub(in crate::checks) fn with_large_data(
         Some(node) if finding.subject.nodes != [node.member.label.clone()] => node.to_string(),
         _ => "it".to_owned(),
     };
+
     if let Some(big) = big {
         let keys = if big.keys == 1 { "1 key takes".to_owned() } else { format!("{} keys take", big.keys) };
         let bound = if big.are_all { "" } else { "at least " };
         finding.summary += &format!(" Big keys fill {name}: {keys} {bound}{}.", format_bytes(big.bytes));
         finding = finding.with_map("big_keys", [("keys", Count(big.keys)), ("size", Bytes(big.bytes))]);
     }
+
     if let Some(LargeSlot { slot, share, of }) = large_slot {
         let percent = format_percent(share);
         finding.summary += &format!(" One slot fills {name}: slot {slot} has {percent} of its {of}.");
@@ -49,11 +51,13 @@ pub(in crate::checks) fn with_large_data(
             .with_map("large_slot", [("slot", Count(slot.into())), ("share", Ratio(share))])
             .with_word("SLOT", slot);
     }
+
     let databases = node.iter().flat_map(|node| &node.snapshot.databases);
     let mut databases = databases.map(|database| database.number.to_string()).collect_vec();
     if databases.is_empty() {
         databases.push("0".to_owned());
     }
+
     let member = node.map(|node| node.member);
     finding
         .with_nodes(role::GROWN, [])
@@ -76,6 +80,7 @@ pub(in crate::checks) fn find_plan_for_data(
     if is_about_memory && owners_measure(context, |stat| stat.memory_bytes.is_some()) {
         return Some("memory");
     }
+
     // The number of keys does not show the memory if a few keys take most of it.
     let is_counted = context.history.fullest_slots.contains_key(&node.member.id);
     let keys = context.view.primaries().filter_map(Member::keys).map(|keys| keys as f64).collect_vec();
@@ -97,6 +102,7 @@ fn find_large_slot(context: &Context<'_>, node: Node<'_>) -> Option<LargeSlot> {
     if node.member.slots.len() < 2 {
         return None;
     }
+
     let stats = node.snapshot.slot_stats.iter().flatten();
     let largest = stats.filter_map(|stat| Some((stat.memory_bytes?, stat.slot))).max();
     let large = match largest.zip(node.snapshot.dataset_memory()) {

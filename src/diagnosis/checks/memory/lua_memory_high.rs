@@ -23,12 +23,14 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report the memory of its scripts"));
     };
+
     let scripts = node.amount("used_memory_scripts");
     let total = machines.saturating_add(scripts);
     let limit = context.limits.lua_memory_bytes;
     if total <= limit {
         return Clear;
     }
+
     let cached = node.unsigned("number_of_cached_scripts");
     let functions = node.unsigned("used_memory_functions").zip(node.unsigned("used_memory_vm_functions"));
     let functions = functions.map(|(text, engine)| text.saturating_add(engine));
@@ -39,11 +41,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             ("scripts", cached.map_or(String::new(), |cached| format!("; {cached} cached")))
         }
     };
+
     let headline = format!(
         "{} of script memory on {node}, more than {}{count}.",
         format_bytes(total),
         format_bytes(limit)
     );
+
     Finding::new(Subject::node(node.member), headline)
         .with_magnitude(total as f64)
         .with_fluctuation(Gauge)

@@ -64,6 +64,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report its memory"));
     };
+
     let needs_ttl = Eviction::parse(policy) == Eviction::KeysWithTtl;
     let evictable = node.evictable_share(policy);
     let (buffers, keys_to_keep) = node.measure_kept_memory(used, evictable);
@@ -75,6 +76,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if needs_ttl && node.member.keys().is_none() {
         return Unknown(format!("{node} does not report how many of its keys can be evicted"));
     }
+
     let eviction = if evictable <= 0.0 && needs_ttl {
         format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
     } else if evictable <= 0.0 {
@@ -87,6 +89,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             "It can evict only the {share:.2} % of its keys that have a TTL ({policy}) and refuses writes when full"
         )
     };
+
     let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
     let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
     let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
@@ -122,12 +125,14 @@ fn evaluate_host(context: &Context<'_>, host: &Host<'_>) -> Vec<CheckState> {
     if host.is_machine || host.nodes.len() == 1 {
         return vec![together];
     }
+
     let each = host.nodes.iter().map(|node| evaluate_machine(context, host, &[*node])).collect_vec();
     let sizes = host.nodes.iter().filter_map(|node| node.unsigned("total_system_memory"));
     let are_different_machines = sizes.collect::<BTreeSet<_>>().len() > 1;
     if are_different_machines || each.iter().any(is_firing) || !is_firing(&together) {
         return each;
     }
+
     vec![Unknown(format!(
         "the nodes at {} would fill one machine, and may run on several: cluster-announce-ip is set, or not readable",
         host.name
@@ -141,6 +146,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     let Some(memory) = context.hosts().memory_size(nodes).filter(|_| !used.is_empty()) else {
         return Unknown(format!("the memory size of {} is not known", host.name));
     };
+
     let total = used.iter().map(|(_, rss)| *rss).fold(0, u64::saturating_add);
     let share = total as f64 / memory as f64;
     let allowed = context.limits.memory_used_ratio;
@@ -149,6 +155,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     if share <= allowed || at_most.is_some_and(|bytes| bytes <= memory as f64 * MAX_BOUNDED_SHARE) {
         return Clear;
     }
+
     let verb = choose_form(used.len(), "uses", "use");
     let victim = choose_form(used.len(), "this node", "one of them");
     let headline = format!(
@@ -163,6 +170,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         format_bytes(total),
         format_bytes(memory)
     );
+
     let nodes = used.iter().map(|(node, _)| *node).collect_vec();
     let copied = nodes.iter().map(|node| CopiedPages.measure(*node)).fold(0, u64::saturating_add);
     let each = used.iter().map(|(node, rss)| (node, Bytes(*rss)));
@@ -177,6 +185,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         .with_evidence("share", Ratio(share))
         .with_evidence("limit", Ratio(allowed))
         .with_map("nodes", each);
+
     let excess = total.saturating_sub((memory as f64 * allowed) as u64);
     with_steps_for_full_host(context, finding, &nodes, (memory, excess)).into()
 }

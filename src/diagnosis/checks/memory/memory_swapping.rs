@@ -26,18 +26,21 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if node.snapshot.is_loading() {
         return Unknown(format!("{node} is loading"));
     }
+
     let ratio = node.number("mem_fragmentation_ratio");
     let used = node.unsigned("used_memory");
     let resident = node.unsigned("used_memory_rss").filter(|_| !node.snapshot.lacks_resident_memory());
     let (Some(ratio), Some(used), Some(resident)) = (ratio, used, resident) else {
         return Unknown(format!("{node} does not report its memory"));
     };
+
     let limit = context.limits.swapping_ratio;
     let minimum_used = context.limits.swapping_used_bytes;
     let written = used.saturating_sub(unwritten_backlog(node));
     if ratio >= limit || written <= minimum_used || resident as f64 >= limit * written as f64 {
         return Clear;
     }
+
     let headline = format!(
         "Memory not resident on {node}: only {} of {} are in RAM.",
         format_bytes(resident),
@@ -45,6 +48,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     );
     let details =
         format!("The rest is in swap, or was never written (ratio {ratio:.2}, less than {limit:.2}).");
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(used.saturating_sub(resident) as f64)
@@ -54,6 +58,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("used", Bytes(used))
         .with_evidence("resident", Bytes(resident))
         .with_optional_evidence("host_memory", node.unsigned("total_system_memory").map(Bytes));
+
     let replica =
         replicas_for_handover(context, node.member).min_by_key(|it| Reverse(context.free_memory(it)));
     // The only node with its keys must not be restarted.

@@ -19,11 +19,13 @@ pub(super) fn with_steps_for_full_memory(context: &Context<'_>, finding: Finding
     let finding = with_buffer_sizes(finding, &buffers);
     let primary = find_much_data(context, node, limit);
     let finding = with_large_data(context, finding, primary);
+
     if let Some(largest) = buffers.first() {
         // The same writes fill the keys and the backlog.
         let finding = with_surge(context, finding, primary.filter(|_| largest.kind == BufferKind::Backlog));
         return with_steps_for_buffer(context, finding, node, largest.kind);
     }
+
     let finding = with_surge(context, finding, primary);
     match raise_maxmemory(context, node) {
         changes if changes.is_empty() => with_steps_for_no_memory(context, finding, primary),
@@ -46,12 +48,14 @@ pub(super) fn with_steps_for_full_host(
     let buffers = find_large_buffers(nodes, MemoryLimit::Host(memory));
     finding.summary += &describe_host_parts(context, &parts);
     let finding = with_buffer_sizes(finding, &buffers);
+
     let avoidable = find_avoidable_part(&parts, memory, excess);
     if let Some((part, situation)) =
         avoidable.filter(|(part, _)| buffers.iter().all(|it| it.bytes < part.bytes))
     {
         return finding.with_nodes(role::NODE, [part.node.member]).in_situation(situation);
     }
+
     let largest = nodes.iter().max_by_key(|node| node.snapshot.dataset_memory());
     let primary = largest.and_then(|node| find_much_data(context, *node, memory / nodes.len() as u64));
     let finding = with_large_data(context, finding, primary);

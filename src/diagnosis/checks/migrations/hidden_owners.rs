@@ -18,6 +18,7 @@ pub(in crate::checks) fn explain_by_import(
     let is_explained = !slots.is_empty() && slots.difference(&explained).is_empty();
     let first = nodes.iter().zip(&hidden).find_map(|(target, hidden)| Some((*target, *hidden.first()?)));
     let Some((target, (slot, owner))) = first.filter(|_| is_explained) else { return finding };
+
     let summary = format!(
         "{} {target} still imports slot {slot}, and has missed that {owner} owns it now.",
         finding.summary

@@ -20,6 +20,7 @@ pub(super) fn find_stall_cause<'a>(
     let calls = context.history.migrate_calls.0.get(&(source, target))?;
     let open = context.history.migrations.iter().filter(|open| !open.slots.intersection(slots).is_empty());
     let is_empty = open.map(|open| open.keys_remaining).all_equal_value() == Ok(Some(0));
+
     let words = match calls {
         _ if is_empty => "no key is left on the source, but nobody drives the migration to its end",
         MigrateCalls::Failed(failure) => {
@@ -73,6 +74,7 @@ pub(super) fn add_failure(context: &Context<'_>, failure: &FailedMigrate, mut fi
         MigrateError::UnreadableValue => " The target has an older version, or lacks a module.",
         _ => "",
     };
+
     if !failure.is_dated {
         finding.summary += " The exporter has not seen when MIGRATE failed, so the failure can be from an earlier migration.";
     }

@@ -46,6 +46,7 @@ pub fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -> Optio
             .map_or(1, |host| host.nodes.len());
         return Some(MigrationMemory::OfHost { used, size, nodes });
     };
+
     if node.snapshot.is_cache() {
         return Some(MigrationMemory::Evicts);
     }

@@ -24,6 +24,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let limit = context.limits.migration_slow_seconds;
     let may_be_slow =
         open.iter().any(|open| is_age_unknown(context, open) && measure_migration(context, open).0 <= limit);
+
     if !slow.is_empty() {
         CheckState::from_findings(slow.into_iter().map(|slow| build_finding(context, slow)))
     } else if open.iter().any(|open| open.slots.is_empty()) {
@@ -43,6 +44,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     let keys: Option<u64> = open.iter().filter_map(|open| open.keys_remaining).reduce(u64::saturating_add);
     let left = keys
         .map_or(String::new(), |keys| format!("; {} left", format_count_with(keys, "key is", "keys are")));
+
     // A failure is known long before the migration counts as stalled.
     let cause = find_stall_cause(context, (source, target), &slots).filter(|cause| cause.failure.is_some());
     let failed = cause.as_ref().map_or(String::new(), |cause| format!("; {}", cause.words));
@@ -50,6 +52,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
         format!("Slot migration from {} to {} open for {}.", ends[0], ends[1], format_seconds(longest));
     let limit = format_seconds(context.limits.migration_slow_seconds);
     let details = format!("That is more than {limit}, for slots {slots}{left}{failed}.");
+
     let mechanism = open.first().map_or("", |open| open.mechanism.as_str());
     let finding = Finding::new(Subject::slots(slots.clone(), ends.clone()), headline)
         .with_details(details)
@@ -64,6 +67,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
         .with_nodes(role::SOURCE, source.and_then(|id| context.view.member(id)))
         .with_word("SLOT", slots.iter().next().unwrap_or_default())
         .in_situation(mechanism);
+
     match cause.and_then(|cause| cause.failure) {
         Some(failure) => add_failure(context, failure, finding).in_situation("migrate_has_failed"),
         None => finding,

@@ -85,6 +85,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     stalled.extend(setslot::find_idle_slots(context));
     stalled.extend(atomic::find_stalled(context));
     stalled.extend(unlisted);
+
     let mut by_ends: BTreeMap<SourceAndTarget, Vec<StalledSlots>> = BTreeMap::new();
     for new in stalled {
         let known = by_ends.entry(new.ends).or_default();
@@ -95,6 +96,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             None => known.push(new),
         }
     }
+
     let mut findings = left_over::build_findings(context);
     findings.extend(by_ends.iter().map(|(ends, stalled)| build_finding(context, *ends, stalled)));
     let findings = findings.into_iter().map(|finding| with_absent_nodes_of_its_shards(context, finding));
@@ -156,15 +158,18 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         .with_optional_evidence("owner", find_owner(context.view, &slots).map(describe_owner))
         .with_optional_evidence("keys_at_source", at_source.map(Count))
         .with_optional_evidence("keys_at_target", at_target.map(Count));
+
     if open.is_empty() {
         return atomic::add_remedy(context, ends, stalled, finding);
     }
+
     let restarted = ends.1.and_then(|id| context.view.member(id)).filter(|it| has_orphans_from_file(it));
     if let Some(target) =
         restarted.filter(|it| at_target != Some(0) && setslot::is_open_only_on(context.view, it, &open))
     {
         return setslot::describe_orphans(context.view, target, &open, finding);
     }
+
     let finding = failed_migrate::add_failed_calls(context, ends, finding);
     let finding = setslot::add_remedy(context, ends, &open, finding).with_impact(measure_impact(
         context,
@@ -199,6 +204,7 @@ fn find_present_primary<'a>(context: &Context<'a>, id: NodeId) -> Option<&'a Mem
     if !(member.is_failed && member.slots.is_empty()) {
         return Some(member);
     }
+
     if let Some(other) = view.primaries().find(|other| other.shard == member.shard && other.id != id) {
         return Some(other);
     }

@@ -30,6 +30,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             state => findings.extend_from_slice(state.findings()),
         }
     }
+
     CheckState::from_findings(findings).or_unknown(unknown)
 }
 
@@ -43,10 +44,12 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         return Unknown(format!("the target {} does not report its memory", context.label(target)));
     };
     let Some((used, may_use)) = memory.used_and_size() else { return Clear };
+
     let share = used as f64 / may_use.max(1) as f64;
     let free = may_use.saturating_sub(used);
     let incoming =
         open.iter().filter_map(|open| estimate_incoming_bytes(context, open)).reduce(u64::saturating_add);
+
     let limits = context.limits;
     let too_full = share > limits.migration_target_memory_ratio;
     let too_much =
@@ -57,6 +60,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
     if !too_full && !too_much {
         return Clear;
     }
+
     let sources = open.iter().filter_map(|open| Some(context.label(open.source?))).sorted().dedup();
     let known_slots = SlotSet::union_of(open.iter().map(|open| &open.slots)).non_empty();
     let basis = if matches!(memory, MigrationMemory::OfNode { .. }) { "maxmemory" } else { "host" };
@@ -69,6 +73,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         format_bytes(may_use)
     );
     let details = format!("In addition, {incoming_text}{slots_text} is still to come.");
+
     let finding =
         Finding::new(Subject { slots: known_slots.clone(), ..Subject::node(node.member) }, headline)
             .with_details(details)
@@ -104,9 +109,11 @@ fn estimate_incoming_bytes(context: &Context<'_>, open: &OpenMigration) -> Optio
     if open.slots.is_empty() {
         return None;
     }
+
     let source = context.replying_node(open.source?)?;
     let dataset = source.snapshot.dataset_memory()? as f64;
     let keys = source.snapshot.count_keys().map(|(keys, _)| keys as f64);
+
     // Key counts do not cover all keys of an atomic migration.
     let counted = open.keys_remaining.filter(|_| open.mechanism == MigrationMechanism::SetSlot);
     let share = match (counted, keys) {

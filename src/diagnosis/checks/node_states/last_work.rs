@@ -28,6 +28,7 @@ pub(in crate::checks) fn is_blocked_by_its_work(context: &Context<'_>, member: &
 pub(in crate::checks) fn describe_last_work(context: &Context<'_>, member: &Member) -> String {
     let Some(work) = find_last_work(context, member) else { return String::new() };
     let has_ended = context.view.find_presence(member) == Presence::Stopped;
+
     let meaning = match work {
         Work::ReceivingSync if is_blocked_by_its_work(context, member) => {
             " It is probably blocked while it replaces its keys."

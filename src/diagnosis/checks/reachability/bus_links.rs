@@ -17,6 +17,7 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
         .filter_map(|id| context.view.member(id))
         .filter(|node| node.is_up() && node.duplicate.is_none());
     let mut lost = live.map(|node| (node.id, Vec::new())).collect_vec();
+
     // A peer that is cut off or loading has no link to anybody, which is a finding about that peer.
     for peer in context.view.members.iter().filter(|peer| !peer.is_failed) {
         let Some(reply) =
@@ -27,6 +28,7 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
         let Some(before) = context.previous.view.as_ref().and_then(|view| view.member(peer.id)) else {
             continue;
         };
+
         let is_unchanged =
             before.cluster_nodes().is_some_and(|it| it.disconnected_peers == reply.disconnected_peers)
                 && before.last_pongs() == peer.last_pongs();
@@ -40,6 +42,7 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
             }
         }
     }
+
     lost.into_iter().filter(|(_, peers)| !peers.is_empty()).collect()
 }
 
@@ -60,6 +63,7 @@ pub(super) fn describe_bus_difference(context: &Context<'_>, member: &Member) ->
         let values = context.view.members.iter().filter_map(|peer| peer.setting("tls-cluster"));
         (values.clone().filter(|value| *value == "yes").count(), values.count())
     });
+
     let different = if own == "yes" { all - with_tls } else { with_tls };
     match different * 2 >= all {
         true => format!(
@@ -83,12 +87,14 @@ pub(super) fn find_unannounced_bus_port(
         true => own_row.address.as_ref()?.port,
         false => snapshot.unsigned("tcp_port")?.try_into().ok()?,
     };
+
     let configured = snapshot.unsigned_setting("cluster-port").and_then(|port| u16::try_from(port).ok());
     let listens_on =
         configured.filter(|port| *port > 0).or_else(|| client_port.checked_add(BUS_PORT_OFFSET))?;
     if own_row.bus_port == listens_on && !is_cut_off {
         return None;
     }
+
     let mut is_wrong = false;
     for (peer, row) in context
         .view

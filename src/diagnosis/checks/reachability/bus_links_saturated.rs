@@ -36,6 +36,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let is_counter_enough = closed.is_some()
         && context.lacks_command(node, CommandId::ConfigGet)
         && !context.has_disabled_config(node);
+
     let closed = closed.filter(|closed| *closed > 0.0);
     let threshold = limit.unwrap_or(0) as f64 * context.limits.bus_link_buffer_ratio;
     // Before the first reply to CLUSTER LINKS, the memory of all links together may show that no single one can be full.
@@ -46,6 +47,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
         _ => None,
     };
+
     match full {
         _ if full == Some(true) || closed.is_some() => {
             build_finding(context, node, used.zip(limit), closed.unwrap_or(0.0)).into()

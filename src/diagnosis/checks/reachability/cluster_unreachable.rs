@@ -31,6 +31,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if context.view.has_only_single_nodes() {
         return Clear;
     }
+
     let mut seeds = context.view.failed_seeds.iter();
     if context.view.snapshots().any(has_any_reply)
         || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
@@ -43,6 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if let Some(reason) = context.view.find_lack_of_files() {
         return Unknown(reason);
     }
+
     let errors = list_query_errors(context).collect_vec();
     let replaced = context.view.members.iter().filter(|member| member.replaced_by.is_some());
     let known = errors.len() + replaced.clone().count();
@@ -51,6 +53,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_list("error_kinds", errors.iter().map(|(_, error, _)| error.kind()).sorted().dedup())
         .with_map("errors", errors.iter().map(|(node, error, _)| (node, error.to_string())))
         .with_map("new_ids", renamed.iter().filter_map(|node| Some((node, node.replaced_by?.to_string()))));
+
     if !renamed.is_empty() && renamed.len() * 2 >= known {
         let nodes = format_count(known, "known node");
         let (headline, details) = match renamed.len() {
@@ -65,6 +68,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         };
         return add_former_slots(finding.with_headline(headline).with_details(details), &renamed).into();
     }
+
     // The cause that most nodes have.
     let by_situation = group_by(&errors, |(_, error, _)| find_situation(error));
     let most_common = errors.iter().max_by_key(|(_, error, _)| by_situation[find_situation(error)].len());
@@ -73,6 +77,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         situation::NO_CONNECTION if context.view.members.is_empty() => NO_SEED_REPLIES,
         situation => situation,
     };
+
     let reason = error.filter(|_| situation != situation::NO_CONNECTION).map(|error| {
         let text = error.to_string();
         format!("Error: {}.", text.trim_end_matches('.'))
@@ -83,6 +88,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         1 => "the only known node does not reply".to_owned(),
         _ => format!("none of {known} known nodes replies"),
     };
+
     let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let finding = finding
@@ -123,6 +129,7 @@ fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
         targets.push(target.clone());
         slots.push(member.slots.to_argument());
     }
+
     finding
         .in_situation("lost_node_tables")
         .with_words("SLOTS", slots)

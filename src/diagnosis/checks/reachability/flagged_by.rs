@@ -38,9 +38,11 @@ pub(super) fn find_flagging_peers<'a>(
         let Some(row) = row.filter(|row| row.failure_flag >= at_least) else { continue };
         all.extend(entry.reported_by.iter().map(|index| (*index, row)));
     }
+
     let own = view.index_of(id);
     all.retain(|(index, _)| Some(*index) != own);
     let count = all.len();
+
     // Members are sorted by label.
     if count > MAX_NAMED {
         all.select_nth_unstable_by_key(MAX_NAMED, |(index, _)| *index);

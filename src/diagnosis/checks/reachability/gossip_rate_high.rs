@@ -68,6 +68,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             "{node} was not observed for long enough to compute its rate of bus messages"
         ));
     };
+
     let limits = context.limits;
     let nodes = context.view.members.len();
     let timeout = context.node_timeout();
@@ -99,6 +100,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     } else {
         return excuse.map_or(Clear, Unknown);
     };
+
     let published = context.rate_of_last_minute(node, Counter::PublishedMessages);
     let topology_changes = context.rate_of_last_minute(node, Counter::TopologyMessages);
     finding

@@ -22,6 +22,7 @@ impl<'a> MissingRights<'a> {
     pub(super) fn find(context: &Context<'a>, need: Need) -> Vec<Self> {
         let denied = context.view.snapshots().flat_map(|snapshot| &snapshot.denied_commands);
         let denied: BTreeSet<&str> = denied.map(|denied| denied.command).collect();
+
         let mut groups: BTreeMap<Vec<&str>, Self> = BTreeMap::new();
         for member in &context.view.members {
             let Some(snapshot) = &member.snapshot else { continue };
@@ -100,6 +101,7 @@ fn refused_commands(snapshot: &NodeSnapshot, need: Need, anywhere: &BTreeSet<&st
     if snapshot.denied_commands.is_empty() {
         return Vec::new();
     }
+
     let refuses_unknown = snapshot.text("redis_version").is_some_and(|version| version.starts_with("6."));
     let mut refused = Vec::new();
     for command in COMMANDS.iter().filter(|command| command.need == need && !command.acl_rule.is_empty()) {

@@ -61,6 +61,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             false => ", and it does not reply",
         }
     );
+
     let forgotten = list_forgotten_nodes(context);
     let is_forgotten = forgotten.iter().any(|node| node.id == member.id);
     let work = describe_last_work(context, member);
@@ -75,6 +76,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         ),
         None => (format!("Failed {role} {member}: {flags}."), work),
     };
+
     // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
     let situation = match (member.is_up(), member.slots.is_empty()) {
         (_, true) if member.is_loading() && !needs_protection(context, member) => "node_is_loading",
@@ -83,6 +85,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         (_, true) => REPLACED_OR_REPLICA,
         (_, false) => "owns_slots",
     };
+
     let mut finding = Finding::new(Subject::node(member), headline)
         .with_details(details)
         .with_details(describe_bus_difference(context, member))
@@ -91,6 +94,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_nodes(role::WORKING, is_blocked_by_its_work(context, member).then_some(member))
         .with_nodes(role::ABANDONED, was_replaced_by_hand(context.view, member).then_some(member))
         .with_nodes("FORGOTTEN", forgotten);
+
     if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
@@ -107,6 +111,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             .with_nodes(role::LOST_KEYS, [primary])
             .guarding_last_copy();
     }
+
     finding
         .with_evidence("role", role)
         .with_evidence("slots", member.slots.clone())
@@ -157,6 +162,7 @@ fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<(String, 
         true => "Clients are served",
         false => "The new primary serves its slots",
     };
+
     let takeover = if successor.shard == failed.shard {
         format!("its replica {successor} has taken over")
     } else {

@@ -51,6 +51,7 @@ fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
     if !is_spread || view.partitions.len() > 1 || !view.coverage.conflicting.is_empty() {
         return;
     }
+
     *suspects[0] = suspects[0].clone().with_nodes("FIRST", [nodes[0]]);
     let name = format!("{} of {} nodes", nodes.len(), view.members.len());
     let headline = format!("Some peers do not reach {name}, which reply to this exporter.");
@@ -78,6 +79,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
                     .then(|| build_finding(context, member, without_link, listens_on))
             },
         );
+
     let mut tables = context.view.members.iter().filter_map(Member::cluster_nodes);
     let lacks_link = |id: &NodeId| context.view.member(*id).is_some_and(Member::is_up);
     let is_unconfirmed =
@@ -103,6 +105,7 @@ fn build_finding(
         flags.push((viewer, if row.failure_flag == FailureFlag::Fail { "fail" } else { "fail?" }));
     }
     labels.extend(flagged_by.unnamed_count().map(|more| format!("and {more} more")));
+
     let peers = view.node_tables.iter().map(|entry| entry.reported_by.len()).sum::<usize>().saturating_sub(1);
     let bus_port = member.own_row().map(|row| row.bus_port);
     let port = bus_port.map_or_else(|| "(unknown)".to_owned(), |port| port.to_string());
@@ -112,6 +115,7 @@ fn build_finding(
         (None, 0) => String::new(),
         (None, _) => format!("It is flagged by {}.", labels.join(", ")),
     };
+
     let headline = match (listens_on, flagged_by.count) {
         (Some(_), _) => format!("No peer can connect to the cluster bus of {member}."),
         (None, 0) => format!(
@@ -124,11 +128,13 @@ fn build_finding(
             choose_form(count, "flags", "flag"),
         ),
     };
+
     // During a split brain, nobody may open a port before the loser is saved.
     if listens_on.is_none() && view.coverage.conflicting.is_empty() {
         let count = if flagged_by.count == 0 { without_link.len() } else { flagged_by.count };
         details += &format!(" Is its bus port {port} open to {}?", choose_form(count, "that peer", "them"));
     }
+
     let default = member.announced_address.as_ref().map(|address| u32::from(address.port) + 10_000);
     let is_default = bus_port.map(|port| default.is_none_or(|default| default == u32::from(port)));
     let finding = Finding::new(Subject::node(member), headline)
@@ -146,6 +152,7 @@ fn build_finding(
         .with_optional_evidence("bus_port", bus_port.map(|port| Count(port.into())))
         .with_optional_evidence("bus_port_is_port_plus_10000", is_default)
         .with_evidence("failed_by_quorum", member.is_failed);
+
     match listens_on {
         Some(port) => finding.in_situation(situation::WRONG_BUS_PORT).with_word("LISTENING_PORT", port),
         None => finding.in_situation(BLOCKED_BUS_PORT).with_nodes("FIRST", []),

@@ -46,6 +46,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let internal = InternalAddresses::find(context).filter(|internal| internal.concerns_all);
     let (logins, refusing) = find_refused_logins(context).unzip();
     let refusing = BTreeSet::from_iter(refusing.into_iter().flatten().map(|member| member.id));
+
     let mut findings = Vec::from_iter(logins);
     let mut hidden = Vec::new();
     for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
@@ -57,6 +58,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             findings.push(finding);
         }
     }
+
     if let (Some(internal), Some(first)) = (internal, hidden.first()) {
         let nodes =
             format_count_with(hidden.len(), "node announces the address", "nodes announce addresses such as");
@@ -66,6 +68,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
              address_map.",
             choose_form(hidden.len(), "Its peers see it", "Their peers see them")
         );
+
         // The evidence is that of the node in the summary.
         let evidence = evaluate_member(context, first).map(|own| own.evidence).unwrap_or_default();
         let finding =
@@ -80,11 +83,13 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let Some(error) = member.query_error().or_else(|| wrong_address.as_ref()?.error) else {
         return evaluate_probes(context, member);
     };
+
     let has_replied = matches!(error, QueryError::Loading(_) | QueryError::Denied(_))
         || member.error_cause() == Some(ErrorCause::RepliesCutOff);
     if has_replied || member.is_failed || is_forgotten_by_most(context, member) || member.is_loading() {
         return None;
     }
+
     let not_flagging = count_not_flagging(context, member);
     let flagged = find_flagging_peers(context, member.id, FailureFlag::Pfail).count;
     let flagging = format_count_with(flagged, "peer flags", "peers flag");
@@ -99,6 +104,7 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
             format!("{flagging} it as PFAIL or FAIL, {} it alive", format_count_with(alive, "sees", "see"))
         }
     };
+
     let cause = member.error_cause().or(member.announced_address_cause);
     let details = format!("Error: {error}; {peers}.{}", describe_last_work(context, member));
     let mut finding = build_finding(context, member, format!("No reply from {member}."), error, cause)
@@ -107,6 +113,7 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
         finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
     }
+
     Some(match wrong_address {
         Some(wrong_address) => wrong_address.describe(finding),
         None if cause.is_some_and(ErrorCause::is_missing_reply) => finding.in_situation(NO_REPLY),
@@ -123,6 +130,7 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
         "Error: {}. It still replies on the old one, so only new clients can be affected.",
         reason.trim_end_matches('.')
     );
+
     let situation = match is_at_connection_limit(context, member) {
         true => "connections_rejected",
         false => find_situation(error).unwrap_or("no_new_connection"),
@@ -141,12 +149,14 @@ fn find_refused_logins<'a>(context: &Context<'a>) -> Option<(Finding, Vec<&'a Me
     if refusing.len() < 2 || refusing.len() * 2 <= context.view.count_reachable() {
         return None;
     }
+
     let ConnectFailure { error, cause } = find_failed_probes(refusing[0])?;
     let headline = format!("New logins fail on {} nodes.", refusing.len());
     let details = format!(
         "Error: {}. The exporter will be locked out when its old connections end.",
         error.to_string().trim_end_matches('.')
     );
+
     let finding = build_finding(context, refusing[0], headline, error, Some(cause)).with_details(details);
     Some((
         Finding { subject: Subject::nodes(&refusing), ..finding }.in_situation(CREDENTIALS_OUTDATED),

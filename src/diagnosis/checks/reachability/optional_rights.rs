@@ -10,6 +10,7 @@ pub(in crate::checks) fn note_optional_rights(context: &Context<'_>) -> Vec<Note
     if !context.view.facts.can_grant_rights {
         return Vec::new();
     }
+
     let mut notes = Vec::new();
     for mut missing in MissingRights::find(context, Need::Optional) {
         let settings = missing.split_off(CommandId::ConfigGet);
@@ -37,6 +38,7 @@ fn note_missing_rights(context: &Context<'_>, missing: &MissingRights<'_>) -> No
         1 => "an optional command".to_owned(),
         count => format!("{count} optional commands"),
     };
+
     let effects = missing.commands.iter().map(|row| (row.args.iter().take(2).join(" "), row.if_denied));
     let subject = Subject::nodes(&missing.members);
     let content = Finding::new(subject, format!("{nodes} {commands} to {}", missing.describe_user()))

@@ -55,6 +55,7 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
             ("quorum", has_quorum.into()),
         ]));
     }
+
     let cut_off = sides.iter().skip(1).copied().flatten();
     let headline =
         format!("Network partition: {} groups of nodes flag each other as PFAIL or FAIL.", sides.len());

@@ -49,6 +49,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if voters == 0 {
         return Unknown("no primary owns slots, so there are no voters".to_owned());
     }
+
     let reachable = Votes::from_best_side(view);
     let mut moved = find_outdated_addresses(context);
     moved.retain(|node| view.is_voting_primary(node.member.id));
@@ -61,6 +62,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         );
         return Unknown(format!("{primaries}: see address_lost"));
     }
+
     let lost = (!reachable.has_quorum()).then(|| build_finding(context, &reachable, voters));
     context.clear_only_with_majority(lost)
 }
@@ -78,6 +80,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     let quorum = reachable.count_needed();
     let all = context.view.voting_members().sorted_by_key(|voter| &voter.label);
     let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(voter.id));
+
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
     let verb = choose_form(reachable.count(), "is", "are");
     let headline = format!(
@@ -85,6 +88,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         reachable.count()
     );
     let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
+
     // They run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
     let mut wrong = Vec::new();
@@ -95,6 +99,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
             ports.push(port.to_string());
         }
     }
+
     let finding = Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .with_evidence("voters", Count(voters as u64))
@@ -123,6 +128,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
     let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
         down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
+
     let mut to_start = Vec::new();
     let mut to_promote = Vec::new();
     let mut to_bring_back = Vec::new();
@@ -135,6 +141,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
             Recovery::Start => to_start.push(primary),
         }
     }
+
     let replaced = to_promote.iter().filter_map(|replica| find_root(context.view, replica));
     let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
     finding

@@ -34,6 +34,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if context.view.has_only_single_nodes() {
         return CheckState::from_findings(findings);
     }
+
     findings.extend(build_wrong_seeds_finding(context));
     let lacks_command =
         context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Unsupported(_)));
@@ -45,9 +46,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     {
         findings.push(build_lockout_finding(context).unwrap_or_else(|| build_minority_finding(context, why)));
     }
+
     if findings.iter().all(|finding| finding.situation != REPLIES_ARE_CUT_OFF) {
         findings.extend(build_cut_off_finding(context));
     }
+
     let missing = MissingRights::find(context, Need::Required);
     findings.extend(missing.iter().map(build_missing_rights_finding));
     for (label, error, cause) in list_query_errors(context) {
@@ -59,6 +62,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             );
         }
     }
+
     let why_unknown = no_majority.map(|why| format!("{why}, and others have not been queried yet"));
     CheckState::from_findings(findings).or_unknown(why_unknown)
 }
@@ -77,6 +81,7 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
     let headline = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
     let finding = Finding::new(Subject::cluster(), headline)
         .with_evidence("silent_voters", list_silent_voters(context));
+
     let limited = list_nodes_with_cut_off_replies(context);
     if !limited.is_empty() {
         let summary = format!(
@@ -87,6 +92,7 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
             .in_situation(REPLIES_ARE_CUT_OFF)
             .with_nodes("LIMITED", limited);
     }
+
     match InternalAddresses::find(context) {
         Some(internal) if internal.concerns_all => internal.describe(finding),
         _ if is_denied => {
@@ -155,11 +161,13 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
     if !is_locked_out(context) {
         return None;
     }
+
     let nodes = format_count(context.view.members.len() + context.view.failed_seeds.len(), "node");
     let rejecting = list_query_errors(context).filter(|(.., cause)| cause.is_login_failure()).collect_vec();
     let (_, error, cause) = rejecting.first()?;
     let reason = error.to_string();
     let reason = reason.trim_end_matches('.');
+
     let (situation, action) = match context.view.count_reachable() {
         _ if matches!(error, QueryError::Tls(_)) => (
             "client_certificate_rejected",

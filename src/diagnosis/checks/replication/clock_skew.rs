@@ -36,6 +36,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let nodes = format_count_with(clocks.len(), "node reports its", "nodes report their");
         return Unknown(format!("{nodes} clock, and a comparison needs two"));
     }
+
     let ahead = clocks.iter().max_by(|a, b| a.low.total_cmp(&b.low));
     let behind = clocks.iter().min_by(|a, b| a.high.total_cmp(&b.high));
     let (Some(ahead), Some(behind)) = (ahead, behind) else { return Clear };
@@ -43,6 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if difference <= context.limits.clock_skew_seconds {
         return Clear;
     }
+
     let headline = format!(
         "Clock skew of at least {}, more than {}: {} is ahead of {}.",
         format_seconds(difference),
@@ -50,12 +52,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         ahead.node.member.label,
         behind.node.member.label
     );
+
     let mut middles = clocks.iter().map(|clock| f64::midpoint(clock.low, clock.high)).collect_vec();
     let offsets = middles.iter().map(|middle| format!("{middle:+.3} s")).collect_vec();
     // The clock that is farther from those of most nodes is wrong; of two nodes, the one that is ahead.
     middles.sort_by(f64::total_cmp);
     let usual = middles[(middles.len() - 1) / 2];
     let wrong = if usual - behind.high > ahead.low - usual { behind } else { ahead };
+
     Finding::new(Subject::nodes([ahead.node, behind.node]), headline)
         .with_evidence("ahead", &ahead.node.member.label)
         .with_evidence("behind", &behind.node.member.label)

@@ -118,6 +118,7 @@ fn explain_unapplied(replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<Exp
         let text = format!("it is paused by CLIENT PAUSE, and has received {amount} that it does not apply");
         return Some((LagCause::Paused, text));
     }
+
     let is_stuck = details.has_stopped_applying || details.rates.is_none();
     let unapplied = details.unapplied.filter(|bytes| is_stuck && *bytes > 0)?;
     if details.has_complete_write() || (may_be_paused(node) && unapplied >= replica.lag.bytes / 2) {
@@ -125,6 +126,7 @@ fn explain_unapplied(replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<Exp
             format!("it has received {amount} that it does not apply, because of a pause or one large write");
         return Some((LagCause::PauseOrLargeWrite, text));
     }
+
     let is_one_write = unapplied >= LARGE_WRITE && details.max_next_write >= replica.lag.bytes / 2;
     let speed = details.rates.map(|rates| format!(" at {}", format_byte_rate(rates.received)));
     let text = format!("one large write is still arriving ({amount} so far{})", speed.unwrap_or_default());
@@ -139,6 +141,7 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
     let is_busy =
         load.is_saturated || load.busy.is_some_and(|busy| busy.share >= BUSY && !busy.is_overstated);
     let is_held_up = is_busy || !has_time_to_spare(replica, node, load);
+
     if is_held_up && replica.details.has_delayed_fsyncs {
         return Some((
             LagCause::SlowDisk,
@@ -148,6 +151,7 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
     if !(is_busy || (is_held_up && has_long_calls)) {
         return None;
     }
+
     let cause = find_load_cause(context, node)?;
     let time = time?;
     Some(match cause.activity {
@@ -185,10 +189,12 @@ fn explain_link(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
             format!("the link is stalled, and nothing has arrived for {time} although both nodes reply");
         return Some((LagCause::LinkStalled, text));
     }
+
     let rates = details.rates.filter(|rates| rates.received > 0.0)?;
     if !has_time_to_spare(replica, node, find_load(context, node)?) {
         return None;
     }
+
     let carried = format_byte_rate(rates.received);
     if rates.queue_growth() < 0.0 {
         let reason = find_reason_to_catch_up(replica, rates);
@@ -197,6 +203,7 @@ fn explain_link(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
             format!("it catches up{reason}, as fast as the link carries ({carried})"),
         ));
     }
+
     let written = compare_rates(rates.written, details.written_before, format_byte_rate);
     let less = if rates.queue_growth() > 0.0 { "less" } else { "no more" };
     let text =
@@ -238,5 +245,6 @@ fn list_remaining_causes(context: &Context<'_>, replica: &LaggingReplica<'_>, no
     {
         causes.push("the replica is held up by a disk, a processor, swap or clients");
     }
+
     format!("either {}", causes.join(", or "))
 }

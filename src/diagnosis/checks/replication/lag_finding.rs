@@ -14,6 +14,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
     let LaggingReplica { member, primary, lag, details, .. } = *replica;
     let (cause, reason) = explain_lag(context, replica);
     let closes_in = estimate_link_closure(replica, cause);
+
     let headline = if replica.is_exact() {
         format!("Replica {member} lags {lag} behind its primary {primary}.")
     } else {
@@ -25,6 +26,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         describe_outlook(replica, cause, closes_in),
         Some(ending.to_owned()),
     ];
+
     let rate = |bytes: f64| Bytes(bytes as u64);
     let finding = Finding::new(Subject::node(member), headline)
         .with_details(sentences.into_iter().flatten().join(" "))
@@ -44,6 +46,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         )
         .with_optional_evidence("link_closes_in", closes_in.map(Seconds))
         .with_optional_evidence("behind_is_minimum", lag.is_older.then_some(true));
+
     if cause == LagCause::Script {
         finding.caused_by = Some("node_unreachable");
     }
@@ -62,6 +65,7 @@ fn describe_trend(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<Strin
         LagCause::LargeWrite => ("What has not arrived", replica.queued_bytes(), rates.queue_growth()),
         _ => ("The lag", replica.lag.bytes, rates.lag_growth()),
     };
+
     let rate = format_byte_rate(growth.abs());
     Some(match growth {
         1.0.. => format!("{what} grows by {rate}."),
@@ -82,6 +86,7 @@ fn describe_outlook(replica: &LaggingReplica<'_>, cause: LagCause, closes_in: Op
             end.unwrap_or_default()
         ));
     }
+
     let when = match closes_in? {
         ..1.0 => "at any moment".to_owned(),
         seconds => format!("in about {}", format_seconds(seconds)),
@@ -112,6 +117,7 @@ fn estimate_timeout(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<f64
 fn estimate_overflow(replica: &LaggingReplica<'_>) -> Option<f64> {
     let growth = replica.details.rates.map(|rates| rates.queue_growth()).filter(|growth| *growth > 0.0)?;
     let limits = replica.primary.replica_buffer_limits()?;
+
     // It is negative for a limit that the buffer has passed.
     let seconds_to = |limit: u64| (limit as f64 - replica.queued_bytes() as f64) / growth;
     let soft = limits.soft.map(|limit| seconds_to(limit) + limits.soft_seconds);

@@ -46,9 +46,11 @@ fn join_held_replicas(context: &Context<'_>, findings: &mut [Finding]) {
         findings.iter_mut().filter(|it| !it.nodes_with_role(role::RESCUED).is_empty()).collect_vec();
     let nodes = held.iter().flat_map(|it| it.list_members(view)).collect_vec();
     let [first, _, ..] = &mut held[..] else { return };
+
     let primaries = nodes.iter().filter_map(|node| view.primary_of(node));
     **first =
         first.clone().with_nodes(role::RESCUED, nodes.iter().copied()).with_nodes(role::PRIMARY, primaries);
+
     let name = format!("{} replicas", nodes.len());
     let headline = format!("{name} wait for full syncs that their primaries hold back.");
     let details = format!("They are {}.", join_first(&nodes, 4));
@@ -73,12 +75,14 @@ fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<Ch
     if is_not_queried || replica.is_failed || replica.error_cause() == Some(ErrorCause::RepliesCutOff) {
         return None;
     }
+
     let line = context.view.connection_at_primary(replica).filter(|line| line.acked_offset == 0)?;
     let primary = context.view.member(replica.primary?)?;
     let when = if line.state == "online" { "since it connected" } else { "in its full sync" };
     let headline = format!("Replication link down: replica {replica} does not reply.");
     let details =
         format!("It has acknowledged no data to {primary} {when}.{}", describe_last_work(context, replica));
+
     let finding = Finding::new(Subject::node(replica), headline)
         .with_details(details)
         .with_evidence("primary", &primary.label);
@@ -101,6 +105,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(link) = replication.link.as_ref().filter(|link| !link.up) else {
         return CheckState::from_findings(find_refused_replconf(context, node.member));
     };
+
     let primary = context.view.primary_of(node.member);
     if is_sync_progressing(context, node)
         || is_waiting_for_rdb_file(context, node)
@@ -108,12 +113,14 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     {
         return Clear;
     }
+
     let versions =
         primary.and_then(|primary| describe_incompatible_versions(node, context.replying_node(primary.id)?));
     let primary_label = primary.map_or("its primary".to_owned(), |primary| primary.label.to_string());
     let duration = describe_duration(link);
     let headline = format!("Replication link down{duration}: replica {node} has no link to {primary_label}.");
     let details = describe_sync(node, link);
+
     let (keys, primary_keys) = (node.member.keys(), primary.and_then(Member::keys));
     let mut finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
@@ -127,6 +134,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("keys", keys.map(Count))
         .with_optional_evidence("primary_keys", primary_keys.map(Count))
         .with_optional_evidence("different_versions", versions);
+
     finding = match primary {
         Some(primary) if find_primary_with_loss(context, node.member).is_some() => {
             let keepers = replicas_of(context.view, primary)

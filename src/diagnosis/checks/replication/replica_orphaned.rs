@@ -30,17 +30,20 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if own.role != Some(Role::Replica) {
         return Clear;
     }
+
     let link_up = node.member.is_link_up();
     let down = node.member.link().and_then(|link| link.down_seconds);
     let Some(fate) = describe_primary(context, own.primary, link_up) else { return Clear };
     let primary = own.primary.map(|id| context.label(id));
     let slots = own.primary.and_then(|id| context.view.member(id)).map(|primary| primary.slots.clone());
+
     let headline = format!("Orphaned replica {node} has no working primary in the cluster.");
     let details = format!("It follows {}, which {fate}.", primary.as_deref().unwrap_or("no primary"));
     let situation = match &slots {
         Some(slots) if !slots.is_empty() => "primary_still_owns_slots",
         _ => "another_node_owns_the_slots",
     };
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_optional_evidence("primary", primary.as_ref())

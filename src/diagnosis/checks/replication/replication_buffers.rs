@@ -35,11 +35,13 @@ pub(in crate::checks) fn enlarge_buffers_for_sync<'a>(
     let sizes = nodes.iter().map(|node| node.snapshot.unsigned_setting(BACKLOG).unwrap_or(wanted));
     let backlog = sizes.clone().fold(wanted, u64::max);
     let growths = nodes.iter().zip(sizes.map(|size| backlog - size));
+
     // Redis 6.2 keeps what a replica has not received yet in addition to the backlog.
     let buffer = (backlog + backlog / 2).max(during_sync.min(u64::MAX / 4) * 2).next_multiple_of(MIB);
     if !nodes.iter().all(|node| context.free_memory(node.member) > Some(buffer)) {
         return Vec::new();
     }
+
     let missing =
         growths.clone().filter_map(|(node, growth)| missing_maxmemory(context, *node, growth)).max();
     let mut changes = Vec::new();

@@ -43,6 +43,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             }
             return state;
         }
+
         let Some(replica) = replica else {
             return Unknown(format!("the offsets of {member} and its primary cannot be compared"));
         };
@@ -68,6 +69,7 @@ fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Findi
     let is_old = details.min_seconds > max_age && !(details.is_after_link_loss && replica.is_shrinking());
     let may_be_old =
         details.has_stopped_applying && is_paused(replica) && has_lagged_from_the_start(context, replica);
+
     let ending = if lag.bytes > limit {
         format!("The limit is {}.", format_bytes(limit))
     } else if is_old {
@@ -77,6 +79,7 @@ fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Findi
     } else {
         return None;
     };
+
     let basis = if replica.is_exact() { "its own offset" } else { "what it last acknowledged" };
     // From Valkey 9.2 on, a primary can slow down writes while a replica is behind.
     let throttling = primary.setting("repl-throttling-enabled");

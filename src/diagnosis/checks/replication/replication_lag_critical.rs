@@ -66,6 +66,7 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
     let buffer = buffer.map(|size| (size, (size as f64 * limits.replication_lag_output_buffer_ratio) as u64));
     let absolute = limits.replication_lag_critical_bytes;
     let written_per_second = context.history.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
+
     let mut exceeded = Vec::from_iter((lag.bytes > absolute).then(|| (absolute, format_bytes(absolute))));
     // The lag of a frozen replica is an upper bound, which is too vague for a share of a small buffer.
     if replica.is_exact() && lag.bytes as f64 >= written_per_second {
@@ -77,6 +78,7 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
             ));
         }
     }
+
     let (_, lowest) = exceeded.into_iter().min()?;
     let ending = format!("The limit is {lowest}. If the link breaks, the replica needs a full sync.");
     let finding = start_finding(context, replica, &ending)
@@ -99,6 +101,7 @@ fn with_larger_buffers(context: &Context<'_>, replica: &LaggingReplica<'_>, find
     if !is_over_limit || !is_draining || has_enlarged_buffers(context, replica.primary) {
         return finding;
     }
+
     let changes = enlarge_replication_buffers(context, replica.primary.member, replica.lag.bytes);
     if changes.is_empty() {
         finding

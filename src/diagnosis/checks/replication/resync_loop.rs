@@ -60,10 +60,12 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
             cut_off = cut_off.saturating_add(syncs.buffer_disconnections);
         }
     }
+
     let limit = u64::from(context.limits.full_resyncs);
     if unexplained < limit && cut_off == 0 {
         return None;
     }
+
     let window = context.limits.full_resyncs_window_seconds;
     let full_syncs = format_count(unexplained, "full sync");
     let primary = context.replying_primaries().find(|node| node.member.shard == *shard);
@@ -78,6 +80,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
         .with_evidence("window", Seconds(window))
         .with_evidence("full_resyncs_of_any_cause", Count(all))
         .with_evidence("cut_off_for_output_buffer", Count(cut_off));
+
     let last_but_one = recent.get(recent.len().saturating_sub(2))?;
     let since = context.view.polled_at.seconds_since(last_but_one.seen_at);
     let mut restarts = list_restarts(context, shard);
@@ -88,6 +91,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
         let finding = finding.with_optional_evidence("primary", primary.map(|node| &node.member.label));
         return Some(restarts.explain(context, finding));
     }
+
     let finding = match primary {
         Some(primary) => add_reason(context, finding, primary, cut_off > 0, since),
         None => {
@@ -122,10 +126,12 @@ fn add_reason(
     let rate = context.history.write_rates.get(primary.index).copied().flatten();
     let backlog = primary.unsigned("repl_backlog_size");
     let holds = backlog.zip(rate.filter(|rate| *rate > 0.0)).map(|(size, rate)| size as f64 / rate);
+
     let failing =
         context.view.followers(primary.member.id).find(|replica| never_loads(context, replica, since));
     let versions = failing
         .and_then(|replica| describe_incompatible_versions(context.replying_node(replica.id)?, primary));
+
     let written = bytes_written(context, primary).unwrap_or(0);
     let limit = primary.replica_buffer_limit();
     let short = match failing {
@@ -138,6 +144,7 @@ fn add_reason(
         Some(_) => None,
         None => backlog.filter(|backlog| *backlog < written),
     };
+
     finding.summary += &match &versions {
         Some(versions) => format!(" That is because a replica may be unable to load the data: {versions}."),
         None => describe_cause(short, failing, is_cut_off),
@@ -147,6 +154,7 @@ fn add_reason(
         let holds = format_seconds(holds);
         finding.summary.push_str(&format!(" The backlog of {size} holds {holds} of writes."));
     }
+
     finding = finding
         .with_evidence("primary", &primary.member.label)
         .with_optional_evidence("different_versions", versions.as_deref())
@@ -156,6 +164,7 @@ fn add_reason(
         .with_optional_evidence("output_buffer_limit", primary.setting("client-output-buffer-limit"))
         .with_nodes(role::PRIMARY, [primary.member])
         .with_nodes(role::REPLICA, failing);
+
     if versions.is_some() {
         return finding
             .with_word("VERSION", primary.version().unwrap_or_default())
@@ -164,6 +173,7 @@ fn add_reason(
     if short.is_some() && has_enlarged_buffers(context, primary) {
         return finding.in_situation("buffers_were_enlarged");
     }
+
     let larger = short.map(|short| enlarge_replication_buffers(context, primary.member, short.max(written)));
     match larger.filter(|changes| !changes.is_empty()) {
         Some(changes) => with_changes(finding, &changes).in_situation("buffers_too_small"),

@@ -61,11 +61,13 @@ pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) ->
             "{replica} receives nothing, and it is not known yet whether {primary} runs writes"
         )));
     };
+
     let ping_period =
         primary.snapshot.unsigned_setting("repl-ping-replica-period").unwrap_or(10).max(1) as f64;
     if rate <= 2.0 * PING_BYTES / ping_period {
         return Some(Clear);
     }
+
     let state = format!("has received no write from {primary} for {}", format_seconds(silence));
     let finding = build_finding(
         replica,
@@ -87,6 +89,7 @@ pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> 
     let primary = view
         .primary_of(replica)
         .filter(|_| replica.is_link_up() && view.connection_at_primary(replica).is_none())?;
+
     let lines = &primary.replication()?.replicas;
     let unnamed = lines
         .iter()
@@ -97,11 +100,13 @@ pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> 
     {
         return None;
     }
+
     let certainty = if count_calls(primary, "replconf", CallField::Rejected) > 0 { "" } else { "probably " };
     let headline = format!("Replication link unstable: {primary} {certainty}refuses REPLCONF.");
     let details = format!(
         "It closes the link of replica {replica} at each acknowledgement. WAIT does not count this replica."
     );
+
     let finding = Finding::new(Subject::node(replica), headline)
         .with_details(details)
         .with_evidence("primary", &primary.label);

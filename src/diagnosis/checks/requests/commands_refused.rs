@@ -70,6 +70,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     if paged.peek().is_none() && context.new_errors(node, "CLUSTERDOWN").is_none() {
         return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
     }
+
     for (kind, situation) in paged {
         let Some(rate) = rate_of_refusals(context, node, kind) else {
             return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
@@ -78,10 +79,12 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
             refused.push((kind, rate, situation));
         }
     }
+
     if refused.is_empty() {
         let state = evaluate_requests(context, node, |level| level == ErrorLevel::Severe);
         return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
+
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
     let headline = match refused[..] {
         [("OOM", rate, _)] => describe_full_memory(node, rate),
@@ -92,6 +95,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         [("CLUSTERDOWN", ..)] => Subject::cluster(),
         _ => Subject::node(node.member),
     };
+
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
     // No setting lets it accept writes that its AOF does not take.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
@@ -101,6 +105,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         [("NOREPLICAS", ..)] => (Some("Too few replicas for writes"), None),
         _ => (None, None),
     };
+
     let finding = Finding { title, caused_by, ..Finding::new(subject, headline) }
         .with_magnitude(refused.iter().map(|(_, rate, _)| rate).sum())
         .in_situation(situation)
@@ -109,6 +114,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates);
+
     match refused[..] {
         [("CLUSTERDOWN", ..), ..] if !find_hidden_owners(context.view, node.member).is_empty() => {
             explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)

@@ -35,6 +35,7 @@ pub(super) fn describe_logins(
             format_number(rates.failed_with(NOAUTH))
         ));
     }
+
     let (start, end) = match level {
         ErrorLevel::Severe => ("Applications are locked out", ""),
         ErrorLevel::Notable => {
@@ -66,6 +67,7 @@ pub(super) fn describe_errors(
     let code = command.and_then(|command| find_code_of(command, rates));
     let is_alone = command.is_some_and(|command| are_equal(command.failed, all));
     let scripts = CommandRates::sum_scripts(&rates.commands);
+
     let (what, rate, code) = match command {
         Some(command) if is_alone || matches!(failure, Failure::Command(_)) => {
             let name = format_command(&command.name);
@@ -86,6 +88,7 @@ pub(super) fn describe_errors(
             find_only_code(rates),
         ),
     };
+
     let mut details = String::new();
     let with_code = match code {
         Some(OTHER) => {
@@ -102,6 +105,7 @@ pub(super) fn describe_errors(
             rates.own_errors().take(MAX_NAMED).map(|(code, rate)| format!("{code} {}", format_rate(rate)));
         details += &format!(" Errors: {}.", errors.format(", "));
     }
+
     let failing = list_failing_commands(rates);
     if !is_alone && !failing.is_empty() {
         let named = failing

@@ -68,6 +68,7 @@ fn build_finding<'a>(
     let age = errors.since.map(|since| context.view.polled_at.seconds_since(since));
     let duration = age.filter(|age| *age >= MIN_AGE).map(|age| format!(" for {}", format_seconds(age)));
     let duration = duration.unwrap_or_default();
+
     let mut finding = Finding::new(Subject::node(node.member), "").with_nodes(role::NODE, [node.member]);
     finding = match &errors.failure {
         Failure::Logins => describe_logins(finding, node, rates, errors.level, &duration),
@@ -79,6 +80,7 @@ fn build_finding<'a>(
             failure,
         ),
     };
+
     let usual = find_requests(context, node).and_then(|requests| find_usual_requests(context, requests));
     if let Some(usual) = usual
         .filter(|usual| *usual >= 1.0 && rates.successful <= usual * context.limits.fallen_requests_ratio)
@@ -92,6 +94,7 @@ fn build_finding<'a>(
     if age.is_none() {
         finding.summary += " The exporter has not seen when this began.";
     }
+
     let failing = list_failing_commands(rates);
     finding
         .with_magnitude(rates.failed().max(rates.refused_logins()))
@@ -122,6 +125,7 @@ fn add_cause<'a>(
     let name =
         command.map_or_else(|| "the failing command".to_owned(), |command| format_command(&command.name));
     finding = finding.with_word("FAILING_COMMAND", name);
+
     let calls_functions = command.is_some_and(|command| command.name.starts_with("fcall"));
     let (situation, cause) = match code.unwrap_or_default() {
         "NOPERM" => ("permission_is_missing", " The user lacks a permission."),
@@ -144,6 +148,7 @@ fn add_missing_functions<'a>(context: &Context<'a>, mut finding: Finding, node: 
     let source = context.replying_primaries().max_by_key(count).filter(|source| count(source) > count(&node));
     let own = count(&node);
     let most = source.as_ref().and_then(count).unwrap_or(0);
+
     let (situation, cause) = match (own, source) {
         (Some(0), Some(source)) => {
             ("functions_are_missing", format!(" This node has no function library, and {source} has {most}."))

@@ -21,6 +21,7 @@ fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<(&'static str,
         refusals.filter(|(code, _)| list_paged_refusals(context, node).all(|(paged, _)| paged != *code));
     let (&(code, _), since) = unpaged.clone().next().zip(unpaged.map(|(_, since)| *since).min())?;
     let rate = requests.recent.as_ref()?.failed_with(code);
+
     let owner = view.primary_of(node.member).unwrap_or(node.member);
     // After an outage, the rates still have its refusals for a moment.
     let has_ended = match code {
@@ -44,6 +45,7 @@ pub(super) fn find_lasting_refusals(context: &Context<'_>, node: Node<'_>) -> Op
     if context.view.polled_at.seconds_since(since) < MIN_SECONDS {
         return None;
     }
+
     let (details, situation, caused_by) = match code {
         "BUSY" => ("That is because long scripts block it.", "scripts_block_the_node", None),
         "LOADING" => ("It is loading its keys.", "replica_refuses_reads", None),
@@ -51,6 +53,7 @@ pub(super) fn find_lasting_refusals(context: &Context<'_>, node: Node<'_>) -> Op
         "CLUSTERDOWN" => ("It reports cluster_state:fail.", "replica_refuses_reads", Some("node_failed")),
         _ => ("", "replica_refuses_reads", None),
     };
+
     let role = if node.member.is_primary() { "Primary" } else { "Replica" };
     let headline = format!("{role} {node} refuses {} requests/s with {code}.", format_number(rate));
     let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), headline) }

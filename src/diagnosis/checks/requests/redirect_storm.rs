@@ -28,6 +28,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some((moved, ask)) = moved.zip(context.rate_of_last_minute(node, Counter::AskReplies)) else {
         return Unknown(format!("{node} was not observed for long enough to compute its rate of redirects"));
     };
+
     let slots_are_open = !context.history.migrations.is_empty();
     let redirects = if slots_are_open { moved } else { moved + ask };
     let limit = context.limits.redirects_per_second;
@@ -35,6 +36,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         Seen { age, .. } => Some(age),
         NeverSeen => None,
     };
+
     // A longer hold delays the alert, and must not hide the finding.
     let time_to_adapt = context.find_hold(&CHECK).min(CHECK.hold);
     let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < time_to_adapt.as_secs_f64());
@@ -43,9 +45,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if redirects <= limit || has_just_changed || is_repair {
         return Clear;
     }
+
     let role = node.member.role.map_or("node", |role| role.as_str());
     let headline = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
     let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
+
     let latest = ["MOVED", "ASK"].map(|code| rate_of_refusals(context, node, code)).into_iter().sum();
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_magnitude(redirects)

@@ -22,6 +22,7 @@ fn build_finding(context: &Context<'_>, server: &NonMember) -> Option<Finding> {
     let before = last.non_members.iter().find(|before| before.id == server.id)?;
     let refused = server.refused_requests.checked_sub(before.refused_requests).filter(|count| *count > 0)?;
     let rate = refused as f64 / context.view.polled_at.seconds_since(last.polled_at);
+
     let headline = format!("{} requests/s fail with CLUSTERDOWN on {}.", format_number(rate), server.target);
     let details = "Clients still use this server, which is not in the cluster.";
     let finding = Finding::new(Subject::nodes([&server.target]), headline)

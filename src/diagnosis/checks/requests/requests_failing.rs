@@ -62,6 +62,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let minimum =
         context.expect.requests_per_second_per_shard.filter(|_| state == Clear && node.member.owns_slots());
     let Some(minimum) = minimum else { return state };
+
     let nodes = context.nodes_of_shard(node.member);
     let successful = nodes
         .iter()
@@ -115,6 +116,7 @@ fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
         .filter_map(|node| find_request_rates(context, node))
         .map(|rates| rates.successful)
         .sum();
+
     let is_measured = |owner: &Member| {
         context.replying_node(owner.id).and_then(|node| find_request_rates(context, node)).is_some()
     };
@@ -142,6 +144,7 @@ fn compare_with_minimum<'a>(
     if successful >= f64::from(minimum) {
         return Clear;
     }
+
     let headline = format!(
         "Too few requests: {} succeed {place}, expected at least {minimum}/s.",
         format_rate(successful)
@@ -172,6 +175,7 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         now += rates.successful;
         age = age.max(context.view.polled_at.seconds_since(stop.seen_at));
     }
+
     let who = match stopped[..] {
         [] => return None,
         [one] => one.to_string(),
@@ -183,6 +187,7 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         format_rate(before),
         format_rate(now)
     );
+
     let content = Finding::new(Subject::nodes(stopped), summary)
         .with_evidence("before", PerSecond(before))
         .with_evidence("now", PerSecond(now));

@@ -26,12 +26,14 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     if context.view.is_blind() {
         return None;
     }
+
     let (owners, replicas) = list_nodes(context);
     let mut all = ClientFailures::default();
     let is_any_stuck = is_any_stuck(&owners);
     for owner in &owners {
         add_owner(context, &mut all, owner, is_any_stuck);
     }
+
     let down =
         BTreeSet::from_iter(owners.iter().filter(|it| it.service == Service::Down).map(|it| it.member.id));
     for replica in &replicas {
@@ -39,6 +41,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     }
     add_past_gaps(context, &mut all, &owners);
     add_stalls(context, &mut all, &owners);
+
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
     let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
     all.is_total = down.len() == owners.len() && (is_formed || !owners.is_empty());
@@ -48,6 +51,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
         // Clients that find no owner for a slot send nothing.
         all.is_uncounted |= owners.is_empty() || (!all.is_total && all.wanted > 0.0);
     }
+
     all.is_confirmed |= all.is_ongoing() || (!down.is_empty() && all.is_harmful());
     let shows_nothing = owners.is_empty() || context.is_first_poll();
     (all.is_confirmed || !shows_nothing).then_some(all)
@@ -75,6 +79,7 @@ fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &
     if owners.iter().all(|owner| owner.service == Service::Running) {
         return;
     }
+
     let mut counted = unassigned.clone();
     for owner in
         owners.iter().sorted_by_key(|it| (it.service != Service::Running, it.service != Service::Silent))
@@ -95,6 +100,7 @@ fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNod
     let slots = &owner.member.slots;
     all.wanted += before.map_or(0.0, |before| before.likely);
     all.is_uncounted |= before.is_none() && matches!(owner.service, Service::Down | Service::Paused);
+
     match owner.service {
         Service::Down => {
             let lost = assume(all, before, 0.0);
@@ -125,6 +131,7 @@ fn add_replica(
         all.successful += measure_successful(replica);
         return counted::add_errors(context, all, replica);
     }
+
     let lost = assume(all, before, 0.0);
     match is_primary_down {
         true => all.down.add_rate(lost),
@@ -158,6 +165,7 @@ fn add_replying_owner(
 ) {
     let (ServingNode { member, requests, signs, service }, pauses) = (owner, &context.history.write_pauses);
     all.successful += measure_successful(owner);
+
     let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
     let is_proven = *service == Service::Paused
         || requests.is_locked_out()
@@ -166,6 +174,7 @@ fn add_replying_owner(
     let wrong_logins = requests.latest.as_ref().map_or(0.0, |latest| latest.wrong_logins);
     let is_suspected =
         pauses.to_watch.contains(&member.id) || pauses.ended.contains(&member.id) || wrong_logins > 0.0;
+
     if let Some((before, (successful, seconds))) =
         find_rate_before_fault(context, requests).zip(requests.since_last_reply)
     {
@@ -182,6 +191,7 @@ fn add_replying_owner(
             all.failed.margin += (before.low - successful).max(0.0) * seconds;
         }
     }
+
     all.is_uncounted |= refuses_clients;
     counted::add_errors(context, all, owner);
 }
@@ -196,16 +206,19 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
     let history = context.history;
     let now = context.view.polled_at;
     let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
+
     for failover in history.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0) {
         let new = context.view.member_by_label(&failover.new_primary);
         all.blocked.add_if(true, new.map_or(&SlotSet::new(), |new| &new.slots));
     }
+
     for gap in &history.service.brief_gaps {
         all.brief.seconds = all.brief.seconds.max(gap.brief_seconds);
         all.brief.unserved[gap.reason as usize] += f64::from(gap.slots.len()) * gap.brief_seconds;
         all.is_confirmed = true;
     }
     all.brief.slots = SlotSet::union_of(history.service.brief_gaps.iter().map(|gap| &gap.slots)).len();
+
     let mut ended = Shards::default();
     for gap in history.service.gaps.iter().rev().filter(|gap| gap.is_confirmed) {
         ended.add_if(gap.began_at.plus(gap.duration()) > previous, &gap.slots);
@@ -236,6 +249,7 @@ fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serving
         all.brief.unserved[GapReason::SlowOwner as usize] += f64::from(slots) * seconds;
         all.blocked.add_if(stalled.silent_since.is_some(), &stalled.slots);
         all.is_confirmed |= stalled.silent_since.is_some() || !stalled.long.is_empty();
+
         let Some(owner) = owners.iter().find(|owner| owner.member.slots == stalled.slots) else { continue };
         let before = find_rate_before_fault(context, owner.requests).filter(|_| seconds > 0.0);
         if stalled.long.is_empty() {

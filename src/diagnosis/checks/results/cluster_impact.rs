@@ -21,6 +21,7 @@ impl Context<'_> {
         if self.view.count_reachable() == 0 {
             return None;
         }
+
         let uncovered =
             SlotSet::union_of(find_uncovered_slots(self).into_iter().flatten().map(|(_, slots)| slots));
         let (owners, replicas) = list_nodes(self);
@@ -31,6 +32,7 @@ impl Context<'_> {
         if failing.is_empty() && self.find_no_majority().is_some() {
             return None;
         }
+
         Some(Effect::EXPORTED.map(|effect| match effect {
             Effect::TwoPrimaries => measure_impact(self, effect, &conflicting),
             _ => impact_with_failed_requests(self, &failing, &owners, &replicas),
@@ -60,6 +62,7 @@ fn impact_with_failed_requests(
     let mut failed = 0.0;
     let mut unknown = 0.0;
     let mut is_known = true;
+
     let is_any_locked_out = owners.iter().any(|owner| owner.requests.is_locked_out());
     for owner in owners.iter().filter(|owner| owner.member.slots.is_disjoint(failing)) {
         let own = measure_failed_requests(context, owner, is_any_locked_out);
@@ -72,6 +75,7 @@ fn impact_with_failed_requests(
         unknown += if own.is_none() { before } else { 0.0 };
         is_known &= own.is_some();
     }
+
     for replica in replicas {
         let is_served =
             context.view.primary_of(replica.member).is_some_and(|it| it.slots.is_disjoint(failing));
@@ -79,6 +83,7 @@ fn impact_with_failed_requests(
         let own = replica.requests.measure_counted_failures(rates);
         (wanted, failed) = (wanted + own + rates.successful, failed + own);
     }
+
     if let Some(commands) = &mut impact.commands {
         commands.ratio += (1.0 - commands.ratio) * divide(failed, wanted);
         commands.per_second += failed;
@@ -100,6 +105,7 @@ fn measure_failed_requests(
     let loses_requests = requests.loses_requests || find_wrong_address(context, owner.member).is_some();
     let is_impaired = requests.is_impaired || loses_requests;
     let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
+
     let counted = requests.measure_counted_failures(rates);
     let before = find_rate_before_fault(context, requests).map(|before| before.likely);
     let before = before.filter(|before| rates.successful < before * context.limits.fallen_requests_ratio);
@@ -109,6 +115,7 @@ fn measure_failed_requests(
         // Requests that have stopped may fail before they reach the server.
         return (requests.stop.is_none() || counted > 0.0).then_some(counted);
     }
+
     match before.filter(|_| loses_requests || is_locked_out) {
         Some(before) => Some(counted.max(before - rates.successful)),
         None if requests.is_locked_out() => Some(counted + rates.wrong_logins),

@@ -12,6 +12,7 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
         if !context.view.has_reply() && !are_all_down(context.view) {
             return None;
         }
+
         let (mut owners, _) = list_nodes(context);
         // A silent owner that only takes no new connection still serves the open ones.
         owners.retain(|it| it.signs.is_silent && it.service != Service::Down);
@@ -19,6 +20,7 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
         let [_unassigned, with_owner @ ..] = &mut uncovered;
         with_owner.iter_mut().for_each(|(_, slots)| *slots = slots.difference(&unproven));
     }
+
     let has_any = uncovered.iter().any(|(_, slots)| !slots.is_empty());
     (has_any || context.find_no_majority().is_none()).then_some(uncovered)
 }

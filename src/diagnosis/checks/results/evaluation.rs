@@ -66,16 +66,19 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     if let Some(reason) = source::find_missing_gossip(check, context) {
         return CheckState::NotApplicable(reason);
     }
+
     let missing_replies = match check.required_replies {
         RequiredReplies::Nothing => None,
         RequiredReplies::AnyNode => context.find_no_reply().map(str::to_owned),
         RequiredReplies::Majority if check.inputs.reports_dissolved_cluster && has_dissolved(context) => None,
         RequiredReplies::Majority => context.find_no_majority(),
     };
+
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
     let state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
     let is_in_doubt = check.inputs.needs_two_polls && state == CheckState::Clear;
     let state = state.or_unknown(is_in_doubt.then(|| find_unconfirmed_problem(check, context)).flatten());
+
     match state {
         CheckState::Unknown(_) => {
             source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)

@@ -32,9 +32,11 @@ pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact
     if context.view.is_pasted {
         return;
     }
+
     for away in nodes::find_groups(context) {
         join_group(context, results, &away, impact);
     }
+
     explain_by_lag(results);
     for result in results {
         let CheckState::Firing(findings) = &mut result.state else { continue };
@@ -66,10 +68,12 @@ fn join_group<'a>(
             }
         }
     }
+
     apart.retain(|shard, _| away.list().any(|node| *node.shard == **shard));
     parts.retain(|(.., finding)| {
         finding.subject.shard_in(view).is_none_or(|shard| !apart.contains_key(shard))
     });
+
     let nodes = away.list().filter(|node| !apart.contains_key(&*node.shard)).collect_vec();
     let find_rank = |check: &Check| CARRIERS.iter().position(|other| other.is(check));
     if nodes.iter().map(|node| &node.shard).all_equal()
@@ -77,10 +81,12 @@ fn join_group<'a>(
     {
         return;
     }
+
     // A finding about a fluctuating value may be held back later.
     parts.sort_by_key(|(severity, check, it)| {
         (it.fluctuation.is_some(), *severity, find_rank(check).unwrap_or(usize::MAX))
     });
+
     let findings = parts.iter().map(|(_, check, finding)| (*check, &**finding)).collect_vec();
     let (mut group, text) = summary::describe_group(context, away, &findings, impact);
     if !has_steps_for_all(findings[0].0, away) {

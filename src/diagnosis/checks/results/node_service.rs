@@ -58,10 +58,12 @@ fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) ->
             Service::Running
         };
     }
+
     // A node that takes no new connection of the exporter still serves the open ones.
     if find_refusal(context, member).is_some() {
         return Service::Running;
     }
+
     // If so many are silent and no peer misses them, only the exporter may be cut off.
     let is_unnoticed = context.view.facts.has_gossip && member.flagged_by == 0 && !member.is_busy();
     let is_seen =

@@ -89,17 +89,20 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
         let nodes = format_count_with(reported, "node reports its", "nodes report their");
         return Unknown(format!("{nodes} settings, and a comparison needs two"));
     }
+
     // Equal settings are stored once.
     let mut stored =
         context.replying_nodes().map(|node| node.snapshot.settings.as_ref().ok().map(Arc::as_ptr));
     if stored.all_equal_value().is_ok_and(|settings| settings.is_some()) && are_all_reported(context) {
         return Clear;
     }
+
     let differing = SAFETY_SETTINGS.iter().filter(|(name, scope)| {
         differs(context, name, *scope)
             && !(*name == "maxmemory" && is_sized_by_service(context))
             && (UNCHANGED_DEFAULTS.contains(name) || !depends_on_version(context, name))
     });
+
     let mut drifted = Vec::new();
     let mut changes = Vec::new();
     for (name, scope) in differing {
@@ -111,6 +114,7 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
             changes.extend(find_changes(&nodes, name, *scope));
         }
     }
+
     let mut findings = find_replicas_with_fewer_databases(context);
     findings.extend((!drifted.is_empty()).then(|| build_finding(context, &drifted, &changes)));
     CheckState::from_findings(findings)
@@ -170,6 +174,7 @@ fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec
             groups.entry(group_of(member, scope)).or_default().push((member, normalize(value)));
         }
     }
+
     let mut changes = Vec::new();
     for nodes in groups.values() {
         let mut weighted = Vec::new();
@@ -177,6 +182,7 @@ fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec
             let decides = matches!(scope, Scope::Shard) && member.is_primary();
             weighted.push((value, (decides, nodes.iter().filter(|(_, other)| other == value).count())));
         }
+
         let best = weighted.into_iter().max_set_by_key(|(_, weight)| *weight);
         let Some((usual, _)) = best.last() else { continue };
         let is_certain = best.iter().all_equal() && !is_emergency_value(name, usual);
@@ -200,10 +206,12 @@ fn build_finding(
         differences.push(format!("{name} ({text})"));
         evidence.push((name, nodes));
     }
+
     let noun = if differences.len() == 1 { "setting differs" } else { "settings differ" };
     let names = join_first(drifted.iter().map(|(name, _)| name), 1);
     let headline = format!("{} {noun} between nodes: {names}.", differences.len());
     let details = format!("Found: {}.", differences.join("; "));
+
     let labels = changes.iter().map(|change| &change.node.label).sorted().dedup();
     with_harmless_changes(
         context,

@@ -62,6 +62,7 @@ pub(in crate::checks) fn note_unlimited_replica_age(context: &Context<'_>) -> Op
     if !is_on(context, VALIDITY_FACTOR) {
         return None;
     }
+
     let nodes = context.replying_nodes();
     let nodes = nodes.filter(|node| node.snapshot.unsigned_setting(VALIDITY_FACTOR) == Some(0));
     let members = nodes.map(|node| node.member).collect_vec();
@@ -70,6 +71,7 @@ pub(in crate::checks) fn note_unlimited_replica_age(context: &Context<'_>) -> Op
         [one] => one.to_string(),
         several => format!("{} nodes", several.len()),
     };
+
     let summary = format!(
         "{VALIDITY_FACTOR} is 0 on {place}: a replica is promoted however old its data is, and the writes that it has missed are lost"
     );
@@ -141,6 +143,7 @@ fn build_finding(
     let needs_rates =
         risky.iter().all(|risky| [BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT].contains(&risky.rule.setting));
     let fluctuation = needs_rates.then(|| classify_write_rate(context, &labels));
+
     let mut changes: Vec<SettingChange<'_>> = Vec::new();
     for change in risky.into_iter().flat_map(|setting| setting.nodes).flat_map(|(_, (_, risk))| risk.changes)
     {
@@ -149,6 +152,7 @@ fn build_finding(
             changes.push(change);
         }
     }
+
     let finding = Finding::new(Subject::nodes(labels), headline)
         .with_details(details)
         .with_evidence("settings", evidence)

@@ -24,6 +24,7 @@ pub(super) fn compare_databases(primary: Node<'_>, replica: Node<'_>) -> Option<
     if own >= needed {
         return None;
     }
+
     let lacking = primary.snapshot.databases.iter().filter(|database| u64::from(database.number) >= own);
     let keys = lacking.map(|database| database.keys).fold(0, u64::saturating_add);
     let state = match keys {
@@ -34,6 +35,7 @@ pub(super) fn compare_databases(primary: Node<'_>, replica: Node<'_>) -> Option<
     let details = format!(
         "So the replica applies the writes for the databases that it lacks to a wrong database. {state}"
     );
+
     let nodes = [(own, replica), (needed, primary)];
     let values = nodes.map(|(value, node)| (value, EvidenceValue::list([node])));
     let finding = Finding::new(Subject::node(replica.member), headline)

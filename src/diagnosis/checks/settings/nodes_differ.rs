@@ -38,9 +38,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         return CheckState::from_findings(findings)
             .or_unknown((!has_counts).then_some("no node reports its function libraries"));
     }
+
     findings.extend(modules::compare(&nodes, &nodes));
     findings.extend(settings::compare(context, &nodes));
     findings.extend(users::compare(&nodes, &nodes));
+
     let is_alone = nodes.len() < 2 && context.view.members.len() >= 2;
     CheckState::from_findings(findings)
         .or_unknown(is_alone.then_some("a comparison needs the replies of two nodes"))
@@ -57,12 +59,14 @@ pub fn find_handover_risks(context: &Context<'_>, primary: NodeId, replica: Node
     if context.view.facts.is_managed() {
         return Vec::new();
     }
+
     let both = [primary, replica];
     let differences = [
         modules::compare(&[primary], &both),
         settings::compare(context, &both),
         users::compare(&[primary], &both),
     ];
+
     let mut risks =
         Vec::from_iter(differences.into_iter().flatten().chain(compare_databases(primary, replica)));
     for risk in &mut risks {

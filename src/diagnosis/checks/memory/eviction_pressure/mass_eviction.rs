@@ -23,6 +23,7 @@ pub(super) fn with_steps_for_cause(
     if !find_large_buffers(&[node], MemoryLimit::Maxmemory(maxmemory)).is_empty() {
         return with_steps_for_full_memory(context, finding, node);
     }
+
     match cause {
         EvictionCause::Buffers { kind: BufferKind::Clients, .. } => {
             with_changes(finding, &limit_clients(context, node)).in_situation("clients_evicted_keys")

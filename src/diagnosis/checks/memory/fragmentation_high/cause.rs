@@ -33,6 +33,7 @@ impl Cause<'_> {
         for role in ROLES {
             finding = finding.with_nodes(role, (self.role == Some(role)).then_some(node.member));
         }
+
         if let Some(earlier) = self.changes.first().and_then(|change| node.setting(change.setting)) {
             finding = finding.with_word("EARLIER", quote_for_shell(earlier));
         }

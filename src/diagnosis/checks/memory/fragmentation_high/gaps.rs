@@ -35,12 +35,14 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
         let remedy = "between objects; this build cannot defragment: fail over, then restart it";
         return Cause::new("needs_restart", format!("{why}, so {gaps} stay"), remedy);
     }
+
     let history = find_history(context, node);
     let setting = node.setting("activedefrag");
     let is_running = node.amount("active_defrag_running") > 0;
     if !is_running && let Some(cause) = explain_thresholds(node, &gaps).filter(|_| setting == Some("yes")) {
         return cause;
     }
+
     if is_paused(context, node) {
         let text = format!(
             "active defragmentation does not close {gaps}, because it pauses while a child process saves, \
@@ -50,9 +52,11 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
         let remedy = "between objects: active defragmentation pauses during saves";
         return Cause::new("defragmentation_is_paused", text, remedy);
     }
+
     if is_running || history.is_active || (setting == Some("yes") && has_never_had_effect(node, history)) {
         return explain_work(node, history, bytes, &gaps);
     }
+
     match setting {
         Some("yes") => Cause::new(
             "needs_restart",
@@ -87,6 +91,7 @@ fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
     let bytes = node.amount("allocator_frag_bytes");
     let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
     let format_percentage: fn(u64) -> String = |percent| format!("{percent} %");
+
     let mut names = Vec::new();
     let mut changes = Vec::new();
     for (setting, waste, default, format) in [
@@ -99,6 +104,7 @@ fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
             changes.extend(change_on_all(&[node], setting, lowered));
         }
     }
+
     let names = names.join(" and ");
     let text = format!("active defragmentation is on, but does not run, because {gaps} are below {names}");
     let remedy = "between objects: active defragmentation is on, but does not run below its threshold";
@@ -120,17 +126,20 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
         let remedy = "between objects; active defragmentation has no effect: fail over, then restart it";
         return Cause::new("needs_restart", text, remedy).with_role(role::UNMOVED);
     }
+
     // Between two passes, the server reports no effort.
     let effort = node.unsigned("active_defrag_running").filter(|percent| *percent > 0);
     let runs = match effort {
         Some(percent) => format!("active defragmentation runs with {percent} % of the CPU time"),
         None => "active defragmentation runs".to_owned(),
     };
+
     let Some(work) = slow else {
         let speed = history.work.map(|work| format!(" at {}", format_byte_rate(work.closed / work.seconds)));
         let text = format!("{runs}, and is closing {gaps}{}", speed.unwrap_or_default());
         return Cause::new("gaps_between_objects", text, REDUCES).with_role(role::RUNNING);
     };
+
     let text = format!(
         "{runs}, but is too slow: {gaps} have {} in {}",
         if work.closed > 0.0 { "hardly shrunk" } else { "not shrunk" },
@@ -141,6 +150,7 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
     if effort >= Some(FULL_EFFORT) || least.is_none_or(|percent| percent >= FULL_EFFORT) {
         return Cause::new("gaps_between_objects", text, remedy).with_role(role::RUNNING);
     }
+
     let mut cause = Cause::new("defragmentation_is_too_slow", text, remedy);
     cause.changes = change_on_all(&[node], MIN_EFFORT, FULL_EFFORT);
     cause

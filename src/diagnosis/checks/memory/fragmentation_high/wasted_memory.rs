@@ -31,6 +31,7 @@ impl WastedMemory {
         let outside = node.amount("rss_overhead_bytes");
         let gaps = node.amount("allocator_active").saturating_sub(allocated);
         let not_counted = allocated.saturating_sub(node.amount("used_memory"));
+
         Self {
             total,
             between_objects: gaps.max(node.amount("allocator_frag_bytes")),
@@ -65,6 +66,7 @@ impl WastedMemory {
             return Cause::new("needs_restart", text, "where, the server does not tell")
                 .with_role(role::UNLOCATED);
         }
+
         if self.is_in_gaps() {
             explain_gaps(context, node, self.between_objects)
         } else if self.kept_by_allocator == self.measure_largest() {
@@ -81,6 +83,7 @@ impl WastedMemory {
         else {
             return String::new();
         };
+
         if peak.saturating_sub(node.amount("used_memory")) >= self.total / 2 {
             format!(
                 " after its used memory fell from a peak of {}{}",
@@ -106,6 +109,7 @@ impl WastedMemory {
             let users = "scripts, modules or TLS";
             (format!("{users} have allocated {bytes} that the server does not count"), role::UNCOUNTED)
         };
+
         Cause::new("needs_restart", text, "outside the allocator: fail over, then restart it").with_role(role)
     }
 }
@@ -120,6 +124,7 @@ fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
         ("modules", has_modules),
         ("TLS", context.view.facts.uses_tls),
     ];
+
     match others.iter().filter(|(_, is_used)| *is_used).map(|(name, _)| name).join(", ") {
         names if names.is_empty() => "probably in transparent huge pages".to_owned(),
         names => format!("in {names} or transparent huge pages"),
@@ -142,6 +147,7 @@ fn describe_removal(node: Node<'_>, peak: u64) -> String {
 fn explain_free_pages(node: Node<'_>, bytes: u64) -> Cause<'_> {
     let text = format!("the allocator has not returned {} of free pages to the host", format_bytes(bytes));
     let mut cause = Cause::new("free_pages", text, "in pages that the allocator keeps: MEMORY PURGE helps");
+
     if node.setting(BACKGROUND_THREAD) == Some("no") {
         cause.text += &format!(", because {BACKGROUND_THREAD} is off");
         let value = "yes".to_owned();

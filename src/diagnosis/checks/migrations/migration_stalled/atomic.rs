@@ -35,6 +35,7 @@ pub(super) fn find_stalled(context: &Context<'_>) -> Vec<StalledSlots> {
             logs.entry(&entry.name).or_default().push((member, entry));
         }
     }
+
     let mut found = Vec::new();
     for (name, entries) in &logs {
         let Some(stalled) = evaluate_migration(context, entries) else { continue };
@@ -66,16 +67,19 @@ fn evaluate_migration(context: &Context<'_>, entries: &[LogEntry<'_>]) -> Option
     if entries.iter().map(|(_, entry)| &entry.status).chain(known_status).any(|status| status.is_settled()) {
         return None;
     }
+
     let source = entries.iter().find_map(|(_, entry)| entry.source);
     let ends = (source, entries.iter().find_map(|(_, entry)| entry.target));
     let at_source = entries.iter().copied().find(|(_, entry)| entry.side == MigrationSide::Source);
     let at_target = entries.iter().copied().find(|(_, entry)| entry.side == MigrationSide::Target);
     let (member, entry) = at_target.or(at_source)?;
+
     if entry.status != MigrationStatus::Failed {
         let is_source_up = source.and_then(|id| context.view.member(id)).is_some_and(Member::is_up);
         let description = describe_silence(context, at_source.or(at_target.filter(|_| !is_source_up))?)?;
         return Some(StalledSlots::new(ends, "silent", entry.slots.clone(), description));
     }
+
     // A node that replies without its entry was restarted since.
     let other = first.node_of(first.side.other()).and_then(|id| context.view.member(id)?.snapshot.as_ref());
     let has_lost_log = other.is_some_and(|snapshot| snapshot.migration_log.is_ok());
@@ -95,6 +99,7 @@ fn evaluate_failure(context: &Context<'_>, ends: SourceAndTarget, log: LogEntry<
         Some(_) => target.is_some_and(|target| owners.any(|owner| owner.shard == target.shard)),
         None => false,
     };
+
     let now = member.snapshot.as_ref()?.server_time(context.view.wall_clock);
     let limits = context.limits;
     let updated_at = entry.updated_at.or(entry.requested_at);
@@ -104,6 +109,7 @@ fn evaluate_failure(context: &Context<'_>, ends: SourceAndTarget, log: LogEntry<
     if has_left_source || is_old || (is_retrying && is_new) {
         return None;
     }
+
     let why = if entry.message.is_empty() { "no reason given" } else { entry.message.trim_end() };
     let retries = if is_retrying { " and is tried again" } else { "" };
     let description = format!("{member} reports that it failed{retries}: {why}");
@@ -116,6 +122,7 @@ fn describe_silence(context: &Context<'_>, (member, entry): LogEntry<'_>) -> Opt
     if !entry.is_open() || entry.server_state == WAITS_FOR_SAVE {
         return None;
     }
+
     let silent = match entry.updated_at.filter(|_| entry.side == MigrationSide::Source) {
         Some(at) => member.snapshot.as_ref()?.server_time(context.view.wall_clock).seconds_since(at),
         None => seconds_without_data(context, entry)?,
@@ -145,6 +152,7 @@ fn shows_progress(context: &Context<'_>, open: &OpenMigration) -> bool {
 pub(super) fn find_silence_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let is_timed =
         |entry: &MigrationLogEntry| entry.side == MigrationSide::Source && entry.updated_at.is_some();
+
     for open in context.history.migrations.iter().filter(|open| shows_progress(context, open)) {
         let source = open.source.and_then(|id| context.replying_node(id));
         let log = source.and_then(|source| source.snapshot.migration_log.as_ref().ok());
@@ -171,12 +179,14 @@ pub(super) fn add_remedy(
     let target = ends.1.and_then(|id| find_present_primary(context, id));
     let refusing = target.filter(|target| lacks_permission(target, stalled));
     let user = stalled.iter().find_map(|part| find_denied_user(&part.description));
+
     let is_valkey = context.replying_nodes().any(|node| node.text("valkey_version").is_some());
     let (start_on_source, start_on_target) = match source.zip(target) {
         Some((source, _)) if is_valkey && !slots.is_empty() => (Some(source), None),
         Some((_, target)) if !slots.is_empty() => (None, Some(target)),
         _ => (None, None),
     };
+
     finding
         .with_nodes(role::REFUSING, refusing)
         .with_nodes("ENDS", source.into_iter().chain(target).filter(|_| refusing.is_none()))

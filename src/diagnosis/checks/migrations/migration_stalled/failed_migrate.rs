@@ -12,6 +12,7 @@ pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: F
     let find = |role| finding.nodes_with_role(role).first().and_then(|id| context.replying_node(*id));
     let Some((owner, target)) = find(role::OWNER).zip(find(role::TARGET)) else { return finding };
     let target_if = |has_role: bool| has_role.then_some(target.member);
+
     match error {
         MigrateError::KeyExists | MigrateError::NotImporting => finding,
         MigrateError::TimedOut | MigrateError::NoReply => finding

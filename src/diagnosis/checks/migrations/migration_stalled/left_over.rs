@@ -41,6 +41,7 @@ fn build_finding(
         SlotDirection::Migrating => ("left_on_former_owner", member.id, peer),
         SlotDirection::Importing => ("left_on_owner", peer, member.id),
     };
+
     // Valkey reports its mode since 8.0. From then on, replicas execute the SETSLOT of their primary.
     let follows_primary = member.info().is_some_and(|info| info.text("server_mode").is_some());
     let primary = context.view.primary_of(member).filter(|_| !member.is_primary());
@@ -49,10 +50,12 @@ fn build_finding(
         Some(primary) if follows_primary => ("left_on_replica", None, primary),
         Some(_) => ("left_on_replica", Some(member), member),
     };
+
     let node = if primary.is_some() { "replica" } else { "node" };
     let count = format_count_with(slots.len(), "slot is", "slots are");
     let headline = format!("{count} open on {node} {label} only.");
     let details = format!("Nothing moves slots {slots}: redis-cli refuses to move any slot.");
+
     Finding::new(Subject { slots: Some(slots.clone()), ..Subject::node(member) }, headline)
         .with_details(details)
         .with_magnitude(slots.share())

@@ -18,6 +18,7 @@ pub(super) fn find_inconsistent_slots(context: &Context<'_>) -> Vec<StalledSlots
     for (ends, reason, slot) in find_confirmed(context, find_in_view) {
         by_reason.entry((ends, reason)).or_default().insert(slot);
     }
+
     let mut stalled = Vec::new();
     for ((ends, reason), slots) in by_reason {
         let description = match reason {
@@ -132,6 +133,7 @@ pub(super) fn add_remedy(
     let stranded = if other.is_none() { owner } else { None };
     let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
     let waiting = ends.1.or(ends.0).filter(|_| owner.or(stranded).is_none());
+
     finding
         .with_nodes(role::WAITING, waiting.and_then(|id| context.view.member(id)))
         .with_nodes("STRANDED", stranded)

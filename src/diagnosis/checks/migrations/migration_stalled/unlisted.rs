@@ -15,6 +15,7 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
     let atomic =
         context.history.migrations.iter().filter(|open| open.mechanism == MigrationMechanism::Atomic);
     let unlisted = atomic.filter(|open| open.slots.is_empty()).collect_vec();
+
     let mut stalled = Vec::new();
     let mut unknown = None;
     for open in &unlisted {
@@ -38,6 +39,7 @@ fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> 
     let target = open.target.and_then(|id| context.view.member(id));
     let is_silent = is_silent(context, open);
     let (seconds, _) = measure_migration(context, open);
+
     if context.is_first_poll() {
         return Some("whether it makes progress is not known on the first poll".to_owned());
     }
@@ -51,6 +53,7 @@ fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> 
     if !is_silent && may_be_older && open.progressed_at == open.started_at {
         return Some("its target has received no data since the first poll".to_owned());
     }
+
     if is_silent && may_wait {
         let target = context.end_label(open.target);
         return Some(format!("{target} receives no data: it may wait for another migration to end"));

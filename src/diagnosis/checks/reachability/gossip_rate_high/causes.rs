@@ -34,6 +34,7 @@ pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound
     if rate <= bound {
         return Cause { words: describe_regular_pings(context), situation: "regular_pings" };
     }
+
     let largest = count_by_kind(context, node, bound).into_iter().max_by(|(_, a), (_, b)| a.total_cmp(b));
     let (words, situation) = match largest.filter(|(_, messages)| *messages > 0.0) {
         Some((kind, _)) => describe(context, node, kind),
@@ -50,6 +51,7 @@ fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(Kind, f
     let votes = rates.get(Counter::TopologyMessages).unwrap_or(0.0) - rate(Fails) - rate(Updates);
     let usual_pings = bound / 2.0;
     let requests = rate(Pings) + rate(Meets);
+
     [
         (Kind::AnsweredPings, requests.min(rate(ReceivedPongs)) - usual_pings - 2.0 * rate(Meets)),
         (Kind::ReceivedPings, rate(ReceivedPings) - usual_pings),
@@ -115,6 +117,7 @@ fn describe_unanswered_pings(context: &Context<'_>, node: Node<'_>) -> String {
             _ => {}
         }
     }
+
     let peers = match peers.len() {
         0 => "a peer".to_owned(),
         1..=MAX_NAMED => peers.join(", "),

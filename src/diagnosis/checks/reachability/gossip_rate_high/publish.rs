@@ -41,6 +41,7 @@ impl PublishLoad {
         if let Some(bytes) = rates.bus.pubsub_bytes {
             return Some(Self { messages, bytes: bytes * messages / with_sharded, is_measured: true });
         }
+
         let is_light = node.member.has_feature(Feature::LightPublishMessages) == Some(true);
         let headers = messages * if is_light { LIGHT_MESSAGE_BYTES } else { MESSAGE_BYTES };
         let peers = context.view.members.iter().filter(|peer| !peer.is_failed).count().max(2) as f64 - 1.0;
@@ -83,12 +84,14 @@ pub(in crate::checks) fn note_publish_load(context: &Context<'_>) -> Option<Note
         bytes: loads.iter().map(|(_, load)| load.bytes).sum(),
         is_measured: loads.iter().all(|(_, load)| load.is_measured),
     };
+
     let limits = context.limits;
     if sum.bytes <= limits.publish_bytes_per_second as f64 * NOTE_SHARE
         && sum.messages <= limits.gossip_messages_per_second
     {
         return None;
     }
+
     let senders = if loads.len() == 1 { largest.to_string() } else { format_count(loads.len(), "node") };
     let summary = format!("{}. {}", sum.describe(&senders), describe_cure(*largest));
     let content = Finding::new(Subject::nodes(loads.iter().map(|(node, _)| node)), summary)

@@ -32,6 +32,7 @@ pub(super) fn describe_regular_pings(context: &Context<'_>) -> String {
 pub(in crate::checks) fn note_regular_pings(context: &Context<'_>) -> Option<Note> {
     let timeout = context.view.known_node_timeout()?;
     let bound = context.view.max_bus_message_rate(timeout);
+
     let rates = context
         .replying_nodes()
         .filter_map(|node| Some((node, context.rate_of_last_minute(node, Counter::GossipMessages)?)));
@@ -39,12 +40,14 @@ pub(in crate::checks) fn note_regular_pings(context: &Context<'_>) -> Option<Not
     if rate <= if has_low_timeout(context) { MIN_RATE_FOR_TIMEOUT } else { MIN_RATE_FOR_SIZE } {
         return None;
     }
+
     let summary = format!(
         "{node} sends {} bus messages/s, because {}. A higher cluster-node-timeout on all nodes lowers the rate, and \
          delays failovers",
         format_number(rate),
         describe_regular_pings(context)
     );
+
     let content = Finding::new(Subject::node(node.member), summary)
         .with_evidence("rate", PerSecond(rate))
         .with_evidence("nodes", Count(context.view.members.len() as u64))

@@ -83,6 +83,7 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> Reason {
     if !find_missing_slots(primary).is_empty() {
         return Reason::SlotsMissing;
     }
+
     let failure = context.history.state_failures.get(&primary.id);
     // It waits for some seconds after its peers are back.
     let cause_seen_at = failure.and_then(|failure| failure.cause_seen_at);
@@ -91,6 +92,7 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> Reason {
     {
         return Reason::CutOff;
     }
+
     let waited = failure.map_or(0.0, |failure| context.view.polled_at.seconds_since(failure.since));
     if waited >= REJOIN_SECONDS || seconds_until_start(context, primary).is_some() {
         return Reason::ClockSetBack;
@@ -124,12 +126,14 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     };
     let wait = refusing.iter().filter_map(|primary| seconds_until_start(context, primary)).reduce(f64::max);
     let duration = wait.map(|seconds| format!(", in {}", format_seconds(seconds))).unwrap_or_default();
+
     let mut promotable: Vec<&Member> = Vec::new();
     // A promoted replica does not know that it imports slots, so clients would not find the keys that have moved.
     for primary in refusing.iter().filter(|primary| find_hidden_owners(context.view, primary).is_empty()) {
         let replicas = group_candidates(context, primary).with_keys;
         promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
     }
+
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
     let headline = format!("Commands refused: {who} {refused} (cluster_state:fail).");
     let details = format!("Likely cause: {description}{duration}.{way_out}");
@@ -138,6 +142,7 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         Reason::CutOff | Reason::SlotsMissing => Subject::cluster(),
         _ => Subject::nodes(refusing),
     };
+
     let missing = SlotSet::union_of(refusing.iter().map(|primary| find_missing_slots(primary)));
     let finding = Finding::new(subject, headline)
         .with_details(details)
@@ -152,10 +157,12 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         .with_list("replicas_that_could_take_over", promotable)
         .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then(|| missing.clone()))
         .with_optional_evidence("time_to_wait", wait.map(Seconds));
+
     let finding = match reason {
         Reason::SlotsMissing => explain_by_import(context, refusing, &missing, finding),
         _ => finding,
     };
+
     let slots = join_refused_slots(context, refusing.iter().copied());
     if slots.is_empty() {
         finding

@@ -17,6 +17,7 @@ fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
         "Writes paused on {owner} by CLIENT PAUSE: those to its {} hang{end}.",
         format_count(owner.slots.len(), "slot")
     );
+
     let clients = context.history.write_pauses.paused.get(&owner.id);
     Finding { title: Some("Paused writes"), ..Finding::new(Subject::node(owner), headline) }
         .in_situation(situation::WRITES_ARE_PAUSED)
@@ -41,12 +42,14 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
             suspects.push((node, suspicion.clients, failure));
         }
     }
+
     let (first, _, failure) = suspects.first()?;
     let others = if suspects.len() > 1 { format!(" and {} more", suspects.len() - 1) } else { String::new() };
     let summary = format!(
         "writes may be paused on {first}{others}: nothing is written there, and clients are blocked. They may also be idle workers; {}",
         failure.describe()
     );
+
     let content = Finding::new(Subject::nodes(suspects.iter().map(|(node, ..)| node)), summary)
         .with_map("blocked_clients", suspects.iter().map(|(node, clients, _)| (node, Count(*clients))));
     let list = "CLIENT LIST TYPE normal  # blocked clients have b in flags";

@@ -28,6 +28,7 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     if let Some(redirects) = &requests.redirects {
         add_redirects(context, all, node, redirects);
     }
+
     let Some(latest) = &requests.latest else { return };
     let left_out = if node.member.owns_slots() { &REPEATED[..] } else { &REPEATED[..1] };
     let refused = round_to_requests(latest.refused_by_state() - sum_codes(latest, left_out), latest);
@@ -35,6 +36,7 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     if rate <= 0.0 {
         return;
     }
+
     let before = find_rate_before_fault(context, requests);
     // Several commands of one transaction can be refused.
     let of_transactions = before.filter(|_| latest.aborted_transactions > 0.0).map(|it| it.request_share);
@@ -72,6 +74,7 @@ fn add_redirects(
     if redirects.code == MOVED && !context.history.unfound_primaries.is_empty() {
         return;
     }
+
     let distinct = if redirects.code == TRYAGAIN { limit_try_again(context, node, redirects) } else { 1.0 };
     all.failed.add_counted(redirects.rate, redirects.seconds, distinct);
     all.failed.margin += redirects.doubtful;

@@ -24,6 +24,7 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     // Nodes that their peers have forgotten are a side, too.
     units.retain(|side| side.iter().any(|node| node.flagged_by > 0));
     let outside = BTreeSet::from_iter(units.iter().flatten().map(|node| node.id));
+
     // Some nodes can still reach both sides, or have not noticed the partition.
     let is_loser = |node: &Member| {
         is_claimant(view, node) && find_winner(view, node).is_some_and(|it| !outside.contains(&it.id))
@@ -36,6 +37,7 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     if units.iter().map(Vec::len).sum::<usize>() < 2 {
         return Vec::new();
     }
+
     let peers = view.members_at(main.or(view.partitions.first().map(Vec::as_slice)).unwrap_or_default());
     let mut timed = Vec::new();
     for unit in units {
@@ -43,6 +45,7 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
         timed.extend(seconds.or(unit[0].is_up().then_some(0.0)).map(|seconds| (seconds, unit)));
     }
     timed.sort_by(|(one, _), (other, _)| one.total_cmp(other));
+
     // A last reply can be a poll before the failure, and a last pong half a node timeout.
     let max_gap = (1.5 * context.interval.as_secs_f64()).max(context.node_timeout() / 2.0).max(MIN_GAP);
     let mut groups = vec![BTreeSet::new()];

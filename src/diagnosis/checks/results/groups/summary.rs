@@ -50,11 +50,13 @@ pub(super) fn describe_group<'a>(
             format!("{count} {state} within {}", format_seconds(measure_spread(context, away)))
         }
     };
+
     let is_place = places.is_some();
     let name = places.map_or(count, |(name, _)| name);
     let splits = findings.iter().filter(|(check, _)| check.steps.ends_split_brain).count();
     let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
     let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
+
     let headline = match splits {
         1.. => format!("Split brain in {}: {gone}", format_count(splits, "shard")),
         0 if carrier.steps.restores_votes => format!("Quorum lost: {gone}"),
@@ -79,6 +81,7 @@ pub(super) fn describe_group<'a>(
         );
         sentences.extend(describe_clients(away, impact).into_iter().chain(describe_redundancy(away)));
     }
+
     let title = match (splits, is_cut_off) {
         (1.., _) => format!("Split brain ({name})"),
         (0, true) => format!("Network partition ({name})"),
@@ -109,12 +112,14 @@ fn describe_failovers(away: &AwayNodes<'_>) -> String {
             waiting += 1;
         }
     }
+
     let done = format!(
         "{} taken over {}",
         choose_form(replaced, "A replica has", "Replicas have"),
         format_count(replaced, "shard")
     );
     let open = format!("{} no new primary", format_count_with(waiting, "shard has", "shards have"));
+
     match (replaced, waiting) {
         (0, 0) => "No failover was needed".to_owned(),
         (_, 0) => done,

@@ -87,6 +87,7 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
     if has_limit && allowed.is_none_or(|allowed| allowed <= total) {
         return None;
     }
+
     if used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
         let used = format_bytes(used);
         let total = format_bytes(total);
@@ -101,6 +102,7 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
             None => Risk { why, changes: Vec::new(), situation: NO_ROOM_FOR_A_LIMIT },
         });
     }
+
     let own = node.unsigned("used_memory_rss")?;
     let is_unlimited = !has_limit && context.limits.host_memory_bytes.is_none() && own > MAX_UNLIMITED_MEMORY;
     is_unlimited.then(|| {
@@ -131,11 +133,13 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
     if written > node.counted_memory()? {
         return None;
     }
+
     let during_sync = estimate_full_sync(context, node).map_or(0, |sync| sync.written);
     let mut changes = enlarge_buffers_for_sync(context, node.member, written, during_sync);
     if changes.is_empty() {
         changes = enlarge_buffers_for_sync(context, node.member, written, 0);
     }
+
     let size = format_bytes(size);
     let written = format_bytes(written);
     let seconds = context.limits.backlog_write_seconds;
@@ -151,6 +155,7 @@ fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<
     if limit >= needed {
         return None;
     }
+
     let what = sync.map_or("the backlog".to_owned(), |sync| {
         format!("a full sync of about {}", format_seconds(sync.seconds))
     });

@@ -21,12 +21,14 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
     if counts.len() < 2 {
         return None;
     }
+
     let values = counts.iter().map(|(count, nodes)| (describe_count(*count), nodes.clone())).collect();
     let (text, evidence) = describe_values(&values);
     let primaries = list_members(counts.values().flatten().copied());
     let (_, complete) = counts.pop_last()?;
     let are_missing = counts.keys().all(|(libraries, _)| *libraries == 0);
     let lacking = list_members(counts.into_values().flatten());
+
     let headline = format!("Functions differ between primaries, on {}.", join_first(&lacking, 1));
     let finding = Finding::new(Subject::nodes(&lacking), headline)
         .with_details(format!("Found: {text}."))

@@ -21,6 +21,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     if all.iter().map(|(_, modules)| modules).all_equal() {
         return None;
     }
+
     let sources = sources.iter().filter_map(|node| read_modules(*node));
     let names: BTreeSet<&str> = sources.flat_map(|(_, modules)| modules.into_keys()).collect();
     let mut differences = Vec::new();
@@ -36,6 +37,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         if values.len() < 2 || is_part_of_upgrade(name, &all) {
             continue;
         }
+
         let number =
             |(_, modules): &Loaded<'_>| modules.get(name).map(|version| (version.len(), version.to_string()));
         let newest = all.iter().map(number).max()?;
@@ -44,6 +46,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         differences.push(format!("{name} ({text})"));
         evidence.push((name, nodes));
     }
+
     let lacking = list_members(lacking);
     let finding = start_finding(&lacking, "module", differences.len(), &differences)
         .in_situation("modules_differ")

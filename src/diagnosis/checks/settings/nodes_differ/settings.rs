@@ -30,6 +30,7 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
     let mut evidence = Vec::new();
     let mut changes = Vec::new();
     let mut changed = Vec::new();
+
     for (setting, is_by_shard) in CLIENT_SETTINGS {
         let mut values: BTreeMap<String, Vec<Node<'_>>> = BTreeMap::new();
         for group in find_differing_groups(nodes, setting, is_by_shard) {
@@ -43,12 +44,14 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
                 values.entry(value.to_owned()).or_default().extend(nodes);
             }
         }
+
         if !values.is_empty() {
             let (text, nodes) = describe_values(&values);
             differences.push(format!("{setting} ({text})"));
             evidence.push((setting, nodes));
         }
     }
+
     let finding = start_finding(&list_members(changed), "setting", differences.len(), &differences)
         .in_situation("settings_differ")
         .with_map("settings", evidence);

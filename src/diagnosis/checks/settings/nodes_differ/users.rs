@@ -21,15 +21,18 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     if lists.len() < 2 {
         return None;
     }
+
     let wanted = sources.iter().filter_map(|node| read_names(*node));
     let wanted = wanted.sorted_by_key(|names| Arc::as_ptr(names)).dedup().flat_map(|names| names.iter());
     let differing: BTreeSet<&String> =
         wanted.filter(|name| lists.iter().any(|list| !list.contains(*name))).collect();
+
     let mut differences = Vec::new();
     let mut evidence = Vec::new();
     let mut sources = Vec::new();
     let mut names = Vec::new();
     let mut missing = Vec::new();
+
     for name in differing.iter().take(MAX_USERS) {
         let (having, lacking): (Vec<_>, Vec<_>) = all.iter().partition(|(_, names)| names.contains(*name));
         let shown: String = replace_control_characters(name).chars().take(LONGEST_NAME).collect();
@@ -37,11 +40,13 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
             [(node, _)] => format!("{shown} (missing on {node})"),
             _ => format!("{shown} (missing on {} of {} nodes)", lacking.len(), all.len()),
         });
+
         evidence.push((shown, EvidenceValue::list(lacking.iter().map(|(node, _)| node))));
         sources.extend(having.first().map(|(node, _)| node.member));
         names.push(quote_for_shell(name).into_owned());
         missing.extend(lacking.iter().map(|(node, _)| (*node, quote_for_shell(name).into_owned())));
     }
+
     let lacking = list_members(missing.iter().map(|(node, _)| *node));
     let finding = start_finding(&lacking, "user", differing.len(), &differences)
         .in_situation("users_differ")
