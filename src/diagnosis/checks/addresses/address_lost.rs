@@ -56,8 +56,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> {
+    if owner.is_failed {
+        return None;
+    }
+
     let (peers, rows): (Vec<_>, Vec<_>) = find_port_zero(context.view, owner).into_iter().unzip();
-    let announced = rows.first().filter(|_| !owner.is_failed)?.address.as_ref()?;
+    let announced = rows.first()?.address.as_ref()?;
 
     let headline = format!(
         "Address lost: {} the clients of {} to {announced}.",

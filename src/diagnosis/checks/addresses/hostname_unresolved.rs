@@ -31,7 +31,9 @@ pub(in crate::checks) fn note_unresolved(context: &Context<'_>) -> Option<Note> 
 
 fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
     let resolved_names = &context.history.resolved_names;
-    resolved_names.values().find(|resolves| !**resolves)?;
+    if resolved_names.values().all(|resolves| *resolves) {
+        return None;
+    }
 
     let mut endpoints = context.view.named_endpoints();
     endpoints.retain(|(owner, name)| {

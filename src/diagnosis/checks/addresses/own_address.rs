@@ -33,7 +33,11 @@ fn find_difference<'a>(view: &'a ClusterView, member: &'a Member) -> Option<Diff
     let (peer, row) = view.matching_peer_rows(member.id, |row| !has_own_host(row)).find(is_connected)?;
     let is_used = member.setting(ENDPOINT_TYPE).is_none_or(|kind| kind == "ip") && !view.facts.is_managed();
     let is_shared = view.matching_peer_rows(member.id, has_own_host).any(|it| is_connected(&it));
-    let at_peer = row.address.as_ref().filter(|_| is_used && !is_shared)?;
+    if !is_used || is_shared {
+        return None;
+    }
+
+    let at_peer = row.address.as_ref()?;
     Some(Difference { own, peer, row, at_peer })
 }
 
@@ -57,8 +61,9 @@ fn judge(
 /// The finding for an owner of slots whose own address is certainly wrong.
 pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let difference = find_difference(context.view, owner)?;
-    let ((kind, what), Difference { own, peer, row, at_peer }) =
-        (judge(context, owner, &difference)?, difference);
+    let (kind, what) = judge(context, owner, &difference)?;
+    let Difference { own, peer, row, at_peer } = difference;
+
     let headline = format!("Address lost: the primary at {at_peer} calls itself {own}.");
     let details = format!(
         "That is {what}. Clients that get their map of slots from it look for its {} there.",
@@ -99,7 +104,9 @@ pub(crate) fn find_correcting_meeting<'a>(
     view: &'a ClusterView,
     member: &'a Member,
 ) -> Option<(&'a Member, &'a Address, u16)> {
-    describe_own_address(view, member).filter(|_| has_containers(view))?;
+    if describe_own_address(view, member).is_none() || !has_containers(view) {
+        return None;
+    }
     find_difference(view, member).map(|it| (it.peer, it.at_peer, it.row.bus_port))
 }
 
@@ -107,13 +114,10 @@ pub(crate) fn find_correcting_meeting<'a>(
 pub(in crate::checks) fn note_own_addresses(context: &Context<'_>) -> Vec<Note> {
     let mut notes = Vec::new();
     for owner in context.view.owners() {
-        let content = describe_own_address(context.view, owner)
-            .filter(|_| find_wrong_own_address(context, owner).is_none());
-        notes.extend(content.map(|content| Note {
-            code: OWN_ADDRESS_DIFFERS,
-            content,
-            shell_commands: Vec::new(),
-        }));
+        let Some(content) = describe_own_address(context.view, owner) else { continue };
+        if find_wrong_own_address(context, owner).is_none() {
+            notes.push(Note { code: OWN_ADDRESS_DIFFERS, content, shell_commands: Vec::new() });
+        }
     }
     notes
 }

@@ -138,7 +138,7 @@ fn runs_behind_closed_port(context: &Context<'_>, member: &Member) -> bool {
 impl<'a> WrongAddress<'a> {
     /// The address with port 0 that peers list for a node.
     pub(in crate::checks) fn from_port_zero(announced: &'a Address, member: &'a Member) -> Self {
-        let replies_at = member.replies_at().filter(|_| member.is_up());
+        let replies_at = if member.is_up() { member.replies_at() } else { None };
         // The servers that announce it have one port for all clients.
         Self {
             announced,

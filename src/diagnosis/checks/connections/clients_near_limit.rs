@@ -38,7 +38,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a node that rejected the exporter's own connection.
 fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Finding> {
-    let error = member.query_error().filter(|_| member.error_cause() == Some(ErrorCause::ConnectionLimit))?;
+    let error = member.query_error()?;
+    if member.error_cause() != Some(ErrorCause::ConnectionLimit) {
+        return None;
+    }
+
     let headline =
         format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
     let finding = Finding::new(Subject::node(member), headline)
@@ -77,9 +81,13 @@ pub(super) fn estimate_maxclients(context: &Context<'_>, member: &Member) -> u64
 /// Connections per second that a node has rejected since the previous poll, without the exporter's own.
 fn measure_rejections(context: &Context<'_>, node: Node<'_>) -> Option<f64> {
     let rejected = context.rate_since_last_reply(node, "rejected_connections")?;
+    if !node.snapshot.has_failed_probe() {
+        return Some(rejected.max(0.0));
+    }
+
     let own =
         context.previous.rate(node.index, node.snapshot, |snapshot| Some(snapshot.exporter_connections));
-    Some((rejected - own.filter(|_| node.snapshot.has_failed_probe()).unwrap_or(0.0)).max(0.0))
+    Some((rejected - own.unwrap_or(0.0)).max(0.0))
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
@@ -93,14 +101,15 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let allowed = context.limits.clients_ratio;
     let rejected = measure_rejections(context, node);
     let is_near = share > allowed;
-    match rejected {
-        Some(rejected) if !is_near && rejected <= 0.0 => return Clear,
-        None if !is_near => {
+    if !is_near {
+        let Some(rejected) = rejected else {
             return Unknown(format!(
                 "rejected connections of {node} cannot be compared with an earlier poll"
             ));
+        };
+        if rejected <= 0.0 {
+            return Clear;
         }
-        _ => {}
     }
 
     let mut headline =

@@ -13,6 +13,7 @@ use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::finding::{NodeGroup, Planning};
 use rce_cluster::model::formats::join_first;
+use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::is_claimant;
 use rce_trackers::failover::Failover;
 
@@ -39,25 +40,36 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
         .is_some_and(|old| away.contains(old))
 }
 
+/// A failover whose old primary replies again.
+struct EndedOutage<'a> {
+    at: MonotonicTime,
+    old_primary: &'a Member,
+    finding: &'a mut Finding,
+}
+
 /// The failovers of one outage stay one problem when their old primaries are back. The steps look for the cause on the first of them.
 fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
     let view = context.view;
     let mut failovers = Vec::new();
     for finding in findings.iter_mut().filter(|it| it.group.is_none()) {
         let Some((label, at)) = finding.after_failure.clone() else { continue };
-        failovers
-            .extend(view.member_by_label(&label).filter(|old| old.is_up()).map(|old| (at, old, finding)));
+        if let Some(old_primary) = view.member_by_label(&label)
+            && old_primary.is_up()
+        {
+            failovers.push(EndedOutage { at, old_primary, finding });
+        }
     }
 
-    failovers.sort_by_key(|(at, _, finding)| (finding.situation, *at));
+    failovers.sort_by_key(|it| (it.finding.situation, it.at));
     let max_gap = context.node_timeout().max(context.interval.as_secs_f64() * 1.5);
-    let batches = failovers.chunk_by_mut(|(at, _, one), (next_at, _, next)| {
-        one.situation == next.situation && next_at.seconds_since(*at) <= max_gap
+    let batches = failovers.chunk_by_mut(|one, next| {
+        one.finding.situation == next.finding.situation && next.at.seconds_since(one.at) <= max_gap
     });
+
     for batch in batches.filter(|batch| batch.len() > 1) {
-        let old = batch.iter().map(|(_, old, _)| *old).collect_vec();
+        let old = batch.iter().map(|it| it.old_primary).collect_vec();
         let name = format!("{} shards", old.len());
-        let when = view.format_time(batch[0].0);
+        let when = view.format_time(batch[0].at);
         let title = format!("Failovers in {name}");
         let headline = format!("{title} at {when}.");
         let details =
@@ -69,13 +81,8 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
             title,
             ..NodeGroup::default()
         };
-        Finding::join(
-            batch.iter_mut().map(|(.., finding)| &mut **finding).collect(),
-            group,
-            &headline,
-            &details,
-            view,
-        );
+        let findings = batch.iter_mut().map(|it| &mut *it.finding).collect();
+        Finding::join(findings, group, &headline, &details, view);
     }
 }
 
@@ -176,11 +183,13 @@ fn write_details(context: &Context<'_>, failover: &Failover) -> String {
             format!("{impact}. {cause}.{process}")
         }
         None => {
-            let work = describe_last_work(context, failover).filter(|_| stall.is_none());
+            let work = if stall.is_none() { describe_last_work(context, failover) } else { None };
             format!("{impact}.{}", work.unwrap_or_default())
         }
     };
-    text.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    if let Some(stall) = stall {
+        text += &format!(" {}.", stall.describe());
+    }
     text
 }
 
@@ -244,14 +253,12 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
     let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
     let is_explained = !has_kept_replying && find_explaining_stall(context, failover).is_some();
 
+    let situation = if has_kept_replying { "old_primary_kept_replying" } else { "old_primary_did_not_reply" };
+    let is_old_gone = old.is_none_or(|old| !old.is_up() && !old.has_its_address());
     finding
-        .in_situation(if has_kept_replying {
-            "old_primary_kept_replying"
-        } else {
-            "old_primary_did_not_reply"
-        })
+        .in_situation(situation)
         .with_nodes("STOPPED", old.filter(|old| !old.is_up()))
-        .with_nodes("HEIR", new.filter(|_| old.is_none_or(|old| !old.is_up() && !old.has_its_address())))
+        .with_nodes("HEIR", if is_old_gone { new } else { None })
         .with_nodes("BLOCKED", old.filter(|old| old.is_up() && is_explained))
         .with_nodes(role::RUNNING, old.filter(|old| old.is_up() && !is_explained))
 }

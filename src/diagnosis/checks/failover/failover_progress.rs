@@ -26,7 +26,11 @@ pub(super) fn find_failure_of_unknown_age(context: &Context<'_>) -> Option<Strin
     let observed = observed_seconds(context);
     let is_older =
         |owner: &&Member| matches!(first_failure(context, owner.id), Seen { age, .. } if age >= observed);
-    let owner = context.view.owners().find(is_older).filter(|_| observed <= failover_timeout(context))?;
+    let owner = context.view.owners().find(is_older)?;
+    if observed > failover_timeout(context) {
+        return None;
+    }
+
     replicas_of(context.view, owner).next()?;
     Some(format!("{owner} had failed before the first poll, and a failover may be under way"))
 }

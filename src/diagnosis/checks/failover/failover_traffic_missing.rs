@@ -40,7 +40,7 @@ fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Fin
         (1.0 - ratio) * 100.0
     );
 
-    let listed = traffic.clients.clone().filter(|_| traffic.is_redirected());
+    let listed = if traffic.is_redirected() { traffic.clients.clone() } else { None };
     let clients = listed.clone().and_then(Result::ok).filter(|clients| clients.count > 0);
 
     let mut details = String::new();

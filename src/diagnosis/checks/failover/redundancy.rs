@@ -31,7 +31,9 @@ pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &
     // A node that has just been demoted still reports that it is a primary.
     let reports_link =
         replica.replication().is_some_and(|own| own.link.is_some() || own.role == Role::Primary);
-    match (check_promotion(context.view, replica), link_down_reason(replica).filter(|_| primary.is_up())) {
+    let link_down = if primary.is_up() { link_down_reason(replica) } else { None };
+
+    match (check_promotion(context.view, replica), link_down) {
         (Promotion::Possible, _) if !reports_link => Promotion::Unknown,
         (Promotion::Possible, Some(why)) => {
             Promotion::Blocked(PromotionBlocker { situation: "link_is_down", why })
@@ -71,7 +73,10 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
                 .map(|node| find_place(context, node, DOMAINS[index]))
                 .collect::<Option<_>>()?;
             let keeps_quorum = votes[index].get(&Some(own)).is_none_or(|lost| lost.len() <= spare_votes);
-            Some(places.into_iter().filter(|place| keeps_quorum && *place != own).count().min(nodes))
+            if !keeps_quorum {
+                return Some(0);
+            }
+            Some(places.into_iter().filter(|place| *place != own).count().min(nodes))
         });
         shards.push(Redundancy { shard: owner.shard.clone(), nodes, domains });
     }

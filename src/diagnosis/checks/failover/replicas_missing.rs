@@ -114,7 +114,9 @@ fn add_steps(
     }
 
     let is_unflagged = |node: &&&Member| node.flagged_by == 0 && node.announced_address.is_some();
-    if let Some(replica) = lost.iter().find(is_unflagged).filter(|_| context.view.facts.has_gossip) {
+    if context.view.facts.has_gossip
+        && let Some(replica) = lost.iter().find(is_unflagged)
+    {
         // Until peers flag a replica that has stopped, the steps for its missing reply come first.
         let caused_by = (!has_refused_login(replica)).then_some("node_unreachable");
         return Finding { caused_by, ..finding }

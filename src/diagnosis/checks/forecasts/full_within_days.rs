@@ -60,7 +60,9 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         }
         _ => format!("{what} {member} full in about {left}: {used} of {size} ({limit})."),
     };
-    details.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
+    if let Some(trend) = forecast.trend {
+        details += &describe_growth(forecast, &trend);
+    }
 
     // Only the check of the same resource explains a forecast.
     let caused_by = match usage.resource {

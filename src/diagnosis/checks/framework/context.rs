@@ -137,8 +137,11 @@ impl<'a> Context<'a> {
 
     /// Why results about nodes are unknown; `None` if any node replied to every required command.
     pub(in crate::checks) fn find_no_reply(&self) -> Option<&'static str> {
+        if self.view.members.iter().any(Member::is_up) {
+            return None;
+        }
+
         match self.replying_nodes().next() {
-            _ if self.view.members.iter().any(Member::is_up) => None,
             Some(_) => Some("no node replies to all required commands"),
             None => Some("no node replies"),
         }

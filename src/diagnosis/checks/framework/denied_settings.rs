@@ -36,7 +36,10 @@ fn find_denying_node(view: &ClusterView) -> Option<&Member> {
 /// Why a check cannot be clear; `None` if it can.
 pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView) -> Option<String> {
     let row = check.inputs.without_settings?;
-    let node = find_denying_node(view).filter(|_| (row.is_clear_a_guess)(view))?;
+    let node = find_denying_node(view)?;
+    if !(row.is_clear_a_guess)(view) {
+        return None;
+    }
     Some(format!("the exporter's user may not read the settings of {node}"))
 }
 

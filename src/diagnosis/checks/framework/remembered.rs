@@ -216,8 +216,11 @@ pub(in crate::checks) fn find_stall_since<'a>(
 
 /// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
 pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
-    let rate =
-        (*context.history.settled_write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
+    if !node.member.is_primary() {
+        return None;
+    }
+
+    let rate = (*context.history.settled_write_rates.get(node.index)?)?;
     Some((rate * context.limits.backlog_write_seconds) as u64)
 }
 

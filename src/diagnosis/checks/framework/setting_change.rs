@@ -33,8 +33,14 @@ impl SettingChange<'_> {
             _ => "",
         };
 
-        let choice = (self.value == "VALUE").then(|| "put the right value in place of VALUE".to_owned());
-        (!caution.is_empty()).then(|| format!("Caution: {caution}")).into_iter().chain(choice).join("; ")
+        let mut remarks = Vec::new();
+        if !caution.is_empty() {
+            remarks.push(format!("Caution: {caution}"));
+        }
+        if self.value == "VALUE" {
+            remarks.push("put the right value in place of VALUE".to_owned());
+        }
+        remarks.join("; ")
     }
 
     /// Whether the node is known to have the new value.

@@ -13,8 +13,13 @@ use rce_trackers::load::{Activity, CommandTime, NodeLoad, TimeUse, waits_by_desi
 const GROWTH: f64 = 2.0;
 /// Seconds from which a call is slow, whatever it took before.
 const SLOW_CALL: f64 = 0.002;
-/// Seconds from which a call is the cause even if the thread waits during it, and the share of its busy time that it must run.
+/// Seconds from which a call counts as long. A long call can be the cause of load even if the thread waits during it.
 const LONG_CALL: f64 = 0.01;
+
+/// Share of its busy time that a thread must run on a processor. Below this share, waiting is the cause of its load.
+const MIN_CPU: f64 = 0.5;
+
+/// Replaces [`MIN_CPU`] for a thread with long calls.
 const MIN_CPU_OF_LONG_CALLS: f64 = 0.25;
 /// Busy share from which a primary has no room for the slots of another.
 const NO_ROOM: f64 = 0.7;
@@ -46,9 +51,8 @@ pub(in crate::checks) fn find_load<'a>(context: &Context<'a>, node: Node<'_>) ->
 
 /// The busy shares of the other nodes with the same role. Primaries without slots are left out.
 pub(in crate::checks) fn list_busy_peers(context: &Context<'_>, node: Node<'_>) -> Vec<f64> {
-    let is_peer = |other: &Node<'_>| match node.member.is_primary() {
-        true => other.member.owns_slots(),
-        false => !other.member.is_primary(),
+    let is_peer = |other: &Node<'_>| {
+        if node.member.is_primary() { other.member.owns_slots() } else { !other.member.is_primary() }
     };
     let peers = context.replying_nodes().filter(|other| other.index != node.index && is_peer(other));
     peers.filter_map(|other| Some(find_load(context, other)?.busy?.share)).collect()
@@ -129,7 +133,7 @@ fn describe_command(
     (format!("{name} takes {share} of its time ({figures}){inner}{slot}"), situation)
 }
 
-/// For a node that spends its time on reading requests and writing replies.
+/// Returns the cause and the situation of a node that spends its time on reading requests and writing replies.
 fn describe_traffic(
     context: &Context<'_>,
     node: Node<'_>,
@@ -137,65 +141,77 @@ fn describe_traffic(
     usual: Option<&TimeUse>,
 ) -> (String, &'static str) {
     let traffic = time.traffic;
-    let most_called = time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
     let slot = describe_hot_slot(context, node, time).unwrap_or_default();
-    let bytes = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_byte_rate);
-    let is_sending = traffic.bytes_sent >= traffic.bytes_received;
     if traffic.bytes_sent.max(traffic.bytes_received) > LARGE_BYTES * traffic.commands.max(1.0) {
-        let what = match is_sending {
-            true => format!("it sends large replies ({})", bytes(|it| it.traffic.bytes_sent)),
-            false => format!("it receives large values ({})", bytes(|it| it.traffic.bytes_received)),
-        };
-        let command = time.commands.first().map(|it| format!(", probably with {}", format_command(&it.name)));
-        let text = format!("{what}{}{slot}", command.unwrap_or_default());
-        return (text, "values_are_large");
+        return (describe_large_values(time, usual) + &slot, "values_are_large");
     }
 
     // A published message is written once for each subscriber.
     let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
-    let publish = time.commands.iter().find(|it| it.name.ends_with("publish")).filter(|_| fans_out);
-    let text = match publish.or(most_called) {
-        Some(command) => {
-            let before = usual.and_then(|usual| usual.count_calls(&command.name));
-            let calls = compare_rates(command.calls_per_second, before, format_rate);
-            let work = if publish.is_some() {
-                "sending messages to subscribers"
-            } else {
-                "reading and answering requests"
-            };
-            format!(
-                "{work} takes most of its time, mainly for {} ({calls}){slot}",
-                format_command(&command.name)
-            )
-        }
-        None => {
-            let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
-            return (format!("no command explains it ({calls} in all)"), situation::CAUSE_IS_UNKNOWN);
-        }
+    let publish = if fans_out { time.commands.iter().find(|it| it.name.ends_with("publish")) } else { None };
+    let most_called = time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
+    let Some(command) = publish.or(most_called) else {
+        let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
+        return (format!("no command explains it ({calls} in all)"), situation::CAUSE_IS_UNKNOWN);
     };
+
+    let before = usual.and_then(|usual| usual.count_calls(&command.name));
+    let calls = compare_rates(command.calls_per_second, before, format_rate);
+    let work =
+        if publish.is_some() { "sending messages to subscribers" } else { "reading and answering requests" };
+    let name = format_command(&command.name);
+    let text = format!("{work} takes most of its time, mainly for {name} ({calls}){slot}");
     (text, find_situation_of_calls(context, node, time))
+}
+
+/// Describes the direction in which a node transfers more bytes, and the command that probably causes them.
+fn describe_large_values(time: &TimeUse, usual: Option<&TimeUse>) -> String {
+    let bytes = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_byte_rate);
+    let transfer = if time.traffic.bytes_sent >= time.traffic.bytes_received {
+        format!("it sends large replies ({})", bytes(|it| it.traffic.bytes_sent))
+    } else {
+        format!("it receives large values ({})", bytes(|it| it.traffic.bytes_received))
+    };
+
+    match time.commands.first() {
+        Some(command) => format!("{transfer}, probably with {}", format_command(&command.name)),
+        None => transfer,
+    }
 }
 
 /// The situation of a node that gets too many calls.
 fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> &'static str {
-    let peers = list_busy_peers(context, node);
-    let are_most_busy = 2 * peers.iter().filter(|share| **share >= NO_ROOM).count() >= peers.len();
-    let measured_slots = context.history.hot_slots.get(&node.snapshot.target).map_or(0, Vec::len);
-
-    match find_hottest_slot(context, node, time) {
-        _ if !node.member.is_primary() => "replica_is_busy",
-        Some((_, ONE_SLOT..)) => "shard_is_hot",
-        _ if are_most_busy => "cluster_is_too_small",
-        Some((_, ..SMALL_SLOT)) if measured_slots > 2 => "many_slots_are_busy",
-        _ => "shard_is_hot",
+    if !node.member.is_primary() {
+        return "replica_is_busy";
     }
+
+    let hottest_share = find_hottest_slot(context, node, time).map(|(_, share)| share);
+    if hottest_share.is_some_and(|share| share >= ONE_SLOT) {
+        return "shard_is_hot";
+    }
+
+    let peers = list_busy_peers(context, node);
+    let busy_peers = peers.iter().filter(|share| **share >= NO_ROOM).count();
+    if 2 * busy_peers >= peers.len() {
+        return "cluster_is_too_small";
+    }
+
+    let measured_slots = context.history.hot_slots.get(&node.snapshot.target).map_or(0, Vec::len);
+    if measured_slots > 2 && hottest_share.is_some_and(|share| share < SMALL_SLOT) {
+        return "many_slots_are_busy";
+    }
+    "shard_is_hot"
 }
 
 /// The activity that has grown most, or else the largest. Commands count as one only if a single command takes most of their time.
 fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
     let command = time.commands.first();
     let long = command.filter(|it| it.seconds_per_call() >= LONG_CALL);
-    let min_cpu = long.map_or(0.5, |it| if waits_by_design(&it.name) { 0.0 } else { MIN_CPU_OF_LONG_CALLS });
+    let min_cpu = match long {
+        Some(command) if waits_by_design(&command.name) => 0.0,
+        Some(_) => MIN_CPU_OF_LONG_CALLS,
+        None => MIN_CPU,
+    };
     // Commands take longer by the clock if the thread is often without a processor.
     if time.busy.cpu.is_some_and(|cpu| cpu < time.total() * min_cpu) {
         return Activity::Waiting;
@@ -203,7 +219,7 @@ fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
 
     let weigh = |activity: &Activity| {
         let growth = time.share_of(*activity) - usual.map_or(0.0, |usual| usual.share_of(*activity));
-        // These two grow with any other, so an activity that is nearly as large is the more likely cause.
+        // Network time and waiting grow with every other activity, so one that is nearly as large is the more likely cause.
         let weight = if matches!(activity, Activity::Network | Activity::Waiting) { 0.5 } else { 1.0 };
         (growth.max(0.0) + time.share_of(*activity) / 4.0) * weight
     };
@@ -233,7 +249,8 @@ fn describe_inner_command(script: &CommandTime, time: &TimeUse) -> Option<String
         .then(|| format!(", mostly in {}", format_command(&inner.name)))
 }
 
-/// Even without an AOF, the thread writes its log and `nodes.conf`, and a replica stores a full sync.
+/// Describes a thread that mostly waits. It can wait for a disk even without an AOF: it writes its log and `nodes.conf`, and a
+/// replica stores a full sync.
 fn describe_waiting(time: &TimeUse) -> String {
     let cpu = format_percent(time.busy.cpu.unwrap_or(0.0));
     let long = time

@@ -171,12 +171,13 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
     let is_busy = found.iter().any(|load| load.name == COMMANDS);
     let finding =
         with_steps_for_commands(context, with_large_data(context, finding, data), is_busy.then_some(node));
-    let for_commands = (is_busy && owners_measure(context, has_cpu_time)).then_some(COMMANDS);
     // A plan by keys would promise nothing for a shard that is also busy.
-    let load = if is_busy {
-        for_commands
-    } else {
+    let load = if !is_busy {
         find_plan_for_data(context, node, found.iter().any(|load| load.name == MEMORY))
+    } else if owners_measure(context, has_cpu_time) {
+        Some(COMMANDS)
+    } else {
+        None
     };
     with_plan(finding, load.map(|load| (node, load)))
 }
@@ -194,28 +195,30 @@ fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option
     let hot_slots = busy.map_or(&[][..], |node| find_hot_slots(context, node));
     let slots = hot_slots.iter().take(SLOTS_IN_SUMMARY).map(|slot| slot.slot.to_string()).collect_vec();
 
-    let mut unmeasured = Vec::new();
-    for node in context.replying_nodes().filter(|node| busy.is_some() && node.member.owns_slots()) {
-        if node
-            .snapshot
-            .slot_stats
-            .as_ref()
-            .is_ok_and(|stats| !stats.is_empty() && !stats.iter().any(has_cpu_time))
-        {
-            unmeasured.push(node.member);
-        }
-    }
+    let unmeasured = if busy.is_some() { list_owners_without_cpu_time(context) } else { Vec::new() };
 
     let member = busy.map(|node| node.member);
     finding
         .with_nodes("BUSY", member)
-        .with_nodes("HOT", member.filter(|_| !slots.is_empty()))
+        .with_nodes("HOT", if slots.is_empty() { None } else { member })
         .with_words("BUSIEST", slots)
         .with_words(
             "SLOT_STATS",
             unmeasured.iter().map(|member| choose_slot_stats(member).to_owned()).collect(),
         )
         .with_nodes("UNMEASURED", unmeasured)
+}
+
+/// Lists the owners of slots whose slot statistics lack the CPU time.
+fn list_owners_without_cpu_time<'a>(context: &Context<'a>) -> Vec<&'a Member> {
+    let mut owners = Vec::new();
+    for node in context.replying_nodes().filter(|node| node.member.owns_slots()) {
+        let Ok(stats) = &node.snapshot.slot_stats else { continue };
+        if !stats.is_empty() && !stats.iter().any(has_cpu_time) {
+            owners.push(node.member);
+        }
+    }
+    owners
 }
 
 /// The value of `cluster-slot-stats-enabled` with which a running server measures CPU time. From Redis 8.6 on, `yes` includes

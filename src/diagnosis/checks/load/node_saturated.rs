@@ -47,7 +47,9 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     let headline = format!("{node} is {} busy.", format_busy(busy));
     let mut details = cause.as_ref().map(LoadCause::to_sentence).unwrap_or_default();
     details.extend(describe_peers(context, node));
-    details.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
+    if let Some(slow) = &load.slow_replies {
+        details += &format!(" {}", describe_slow_replies(slow));
+    }
 
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known);
     let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), headline) }

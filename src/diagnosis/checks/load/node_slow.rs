@@ -60,17 +60,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
-    measure_response(context.view, node.snapshot)
-        .is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
-        && node
-            .snapshot
-            .pings
-            .find_wait(node.snapshot.queried_at)
-            .is_none_or(|wait| wait.scope != Scope::OneConnection)
+    let Some(response) = measure_response(context.view, node.snapshot) else { return false };
+    let is_above_limit = response.as_secs_f64() > context.limits.node_response_seconds;
+    if !is_above_limit {
+        return false;
+    }
+
+    let wait = node.snapshot.pings.find_wait(node.snapshot.queried_at);
+    wait.is_none_or(|wait| wait.scope != Scope::OneConnection)
 }
 
-/// Those of an overloaded shard are at first left to the check that pages for it, which has a longer hold. Later they count here,
-/// too: a load near the limit may never complete that hold.
+/// Returns the slow replies of a node that this check reports. In an overloaded shard, they are left to `shard_overloaded` until
+/// the longer hold of that check has passed. Then they count here, too: a load near the limit may never complete that hold.
 fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplies> {
     let load = find_load(context, node)?;
     let slow = load.slow_replies?;
@@ -96,16 +97,17 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     let slow_replies = find_slow_replies(context, node);
     let repeated = find_repeated_stalls(context, node);
     if !is_late(context, node) && slow_replies.is_none() && repeated.is_none() {
-        let may_wait = node.unsigned(DELAYED_FSYNCS) > Some(0)
-            && context.rate_since_last_reply(node, DELAYED_FSYNCS).is_none();
-        return Clear.or_unknown(
-            may_wait.then(|| format!("{node} has waited for its disk, and it is not known when")),
-        );
+        let has_waited = node.amount(DELAYED_FSYNCS) > 0;
+        if has_waited && context.rate_since_last_reply(node, DELAYED_FSYNCS).is_none() {
+            return Unknown(format!("{node} has waited for its disk, and it is not known when"));
+        }
+        return Clear;
     }
 
     let took = response.as_secs_f64();
     let limit = context.limits.node_response_seconds;
     let replying = context.replying_nodes().count();
+    let are_most_slow = slow > 1 && 2 * slow > replying;
     let finding = match repeated {
         Some(stalls) => {
             let finding = stalls
@@ -115,7 +117,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
             let finding = Finding { first_event_at: Some(stalls.first_at), ..finding };
             with_stall_cause(context, finding, node.member, stalls.main[0])
         }
-        None => explain_replies(context, node, took, slow > 1 && 2 * slow > replying),
+        None => explain_replies(context, node, took, are_most_slow),
     };
 
     let finding = finding
@@ -133,18 +135,19 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
 fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_slow: bool) -> Finding {
     let slow_replies = find_slow_replies(context, node);
     let stall = find_explained_stall(context, node);
-    let cause =
-        find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
-    let idle_time = find_time_use(context, node).filter(|_| stall.is_none());
+    let is_thread_busy = find_load(context, node).is_some_and(is_thread_the_cause);
+    let cause = if is_thread_busy { find_load_cause(context, node) } else { None };
+    let idle_time = if stall.is_none() { find_time_use(context, node) } else { None };
 
     let mut finding = match slow_replies {
         Some(slow) => describe_slow_node(node, &slow, cause.as_ref(), idle_time),
         None => describe_late_reply(context, node, took, cause.as_ref()),
     };
-    finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    if let Some(stall) = stall {
+        finding.summary += &format!(" {}.", stall.describe());
+    }
 
-    let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known) && stall.is_none();
-    let finding = Finding { lacks_cause, ..finding };
+    finding.lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known) && stall.is_none();
     let situation = match (cause, stall) {
         (Some(cause), _) => cause.situation,
         (None, Some(stall)) => return with_stall_cause(context, finding, node.member, stall),
@@ -222,6 +225,10 @@ fn describe_slow_node(
 
 fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
     let delayed = context.rate_since_last_reply(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
+    let do_clients_wait = is_late(context, node) || find_slow_replies(context, node).is_some();
+    if !do_clients_wait && is_loading_or_forking(node) {
+        return None;
+    }
 
     let headline =
         format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
@@ -230,6 +237,5 @@ fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
         .with_evidence("delayed_fsyncs", PerSecond(delayed))
         .with_nodes(role::REPLICA, replicas_for_handover(context, node.member).next())
         .in_situation("disk_is_slow");
-    let do_clients_wait = is_late(context, node) || find_slow_replies(context, node).is_some();
-    (do_clients_wait || !is_loading_or_forking(node)).then_some(finding)
+    Some(finding)
 }

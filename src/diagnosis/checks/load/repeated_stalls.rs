@@ -19,11 +19,12 @@ pub(super) struct RepeatedStalls<'a> {
     pub(super) count: usize,
     pub(super) seconds: f64,
     pub(super) first_at: MonotonicTime,
-    /// Those with the cause that has taken most time.
+    /// The stalls with the cause that has taken most time.
     pub(super) main: Vec<&'a Stall>,
 }
 
-/// A saturated node lets its clients wait all the time, which other findings describe better.
+/// Finds the series of stalls of a node with clients. Saturated nodes are left out: their clients wait all the time, which other
+/// findings describe better.
 pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) -> Option<RepeatedStalls<'a>> {
     let load = find_load(context, node).filter(|load| load.stalls.len() >= MIN_STALLS)?;
     if !serves_clients(node.member, context.history.requests.get(node.index)?) || load.is_saturated {

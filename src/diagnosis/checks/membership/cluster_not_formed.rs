@@ -52,7 +52,7 @@ fn build_finding_for_single_nodes(context: &Context<'_>) -> Finding {
     // The exporter only knows its seeds, which may be some of the nodes.
     let missing = MIN_NODES.saturating_sub(alone.len());
     let mut addresses = addresses.chain(std::iter::repeat_n("NEW_HOST:NEW_PORT".to_owned(), missing));
-    let replicas = u32::from(alone.len() >= 2 * MIN_NODES);
+    let replicas = if alone.len() >= 2 * MIN_NODES { 1 } else { 0 };
 
     Finding::new(Subject::cluster(), headline)
         .with_details(details)

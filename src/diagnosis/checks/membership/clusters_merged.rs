@@ -60,10 +60,10 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
     };
 
     let foreign: BTreeSet<NodeId> = context.view.ids().filter(|id| before.contains(id)).collect();
-    Some(match foreign.is_empty() {
-        true => finding.in_situation("listed_by_the_other_cluster"),
-        false => add_separation(context, finding, &foreign),
-    })
+    if foreign.is_empty() {
+        return Some(finding.in_situation("listed_by_the_other_cluster"));
+    }
+    Some(add_separation(context, finding, &foreign))
 }
 
 /// Adds what the steps name that remove the nodes of the other cluster from this one. `foreign` are their ids.

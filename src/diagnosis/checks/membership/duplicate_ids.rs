@@ -61,8 +61,9 @@ fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnap
         .with_evidence("probable_copy", copy.target.to_string())
         .with_evidence("same_id", member.id.to_string());
 
-    match member.slots.is_empty() {
-        true => finding,
-        false => finding.with_impact(measure_impact(context, Effect::TwoPrimaries, &member.slots)),
+    if member.slots.is_empty() {
+        finding
+    } else {
+        finding.with_impact(measure_impact(context, Effect::TwoPrimaries, &member.slots))
     }
 }

@@ -43,7 +43,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     else {
         return context.clear_only_with_majority(Vec::new());
     };
-    sets.values_mut().for_each(|viewers| viewers.sort_unstable());
+    for viewers in sets.values_mut() {
+        viewers.sort_unstable();
+    }
     sets.remove(&reference);
 
     let mut findings = Vec::new();
@@ -102,9 +104,10 @@ fn build_finding(
         format!("In the node table of {}: {}.", deviating.iter().join(", "), differences.join("; "));
 
     // One node that meets a forgotten one tells the others about it.
-    let (forgotten, learner) = match extra.iter().any(|member| member.is_up()) {
-        true => (&extra, usual.iter().find(|member| member.is_up())),
-        false => (&missing, deviating.first()),
+    let (forgotten, learner) = if extra.iter().any(|member| member.is_up()) {
+        (&extra, usual.iter().find(|member| member.is_up()))
+    } else {
+        (&missing, deviating.first())
     };
     let forgotten = forgotten.iter().copied().filter(|member| member.is_up()).collect_vec();
     let disputed = missing.iter().chain(&extra).copied();

@@ -38,9 +38,19 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_keys_evicted_total", "node_keyspace_misses_total"],
 };
 
-/// By how much the hit rate in captures must be lower than since the start of the node, and in how many reads. That is seven
-/// standard deviations.
-const COLLAPSE: (f64, f32) = (0.25, 200.0);
+/// By how much the hit rate in captures must be lower than since the start of the node.
+const COLLAPSE_DECREASE: f64 = 0.25;
+
+/// The reads that must show a collapse. With 200 reads, [`COLLAPSE_DECREASE`] is seven standard deviations.
+const COLLAPSE_READS: f32 = 200.0;
+
+/// A hit rate that is lower than an earlier one.
+struct FallenHitRate {
+    hit_rate: f64,
+    before: f64,
+    /// The words for the time of the earlier rate, such as `since the node started`.
+    when: &'static str,
+}
 
 /// A shard that is not measured yet keeps the check from being clear. A shard without reads does not, because that can last.
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -75,10 +85,10 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
         return Unknown(format!("evictions of {node} cannot be compared with an earlier poll"));
     };
 
-    let decrease = rates.decrease.map(|it| (f64::from(it.hit_rate), f64::from(it.usual), "before"));
-    let decrease = decrease.or_else(|| find_collapse_in_captures(context, node, rates));
     let loss = rates.decrease.and_then(|it| Some((it.lost_keys?, it.cause)));
-    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0 || loss.is_some()) else {
+    let has_evicted = evicted > 0.0 || loss.is_some();
+    let fallen = if has_evicted { find_fallen_hit_rate(context, node, rates) } else { None };
+    let Some(FallenHitRate { hit_rate, before, when }) = fallen else {
         return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
 
@@ -114,20 +124,24 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     mass_eviction::with_steps_for_cause(context, finding, node, cause).into()
 }
 
-/// The present hit rate, the one that it is compared with, and the words for the time of that one.
-fn find_collapse_in_captures(
-    context: &Context<'_>,
-    node: Node<'_>,
-    rates: &HitRate,
-) -> Option<(f64, f64, &'static str)> {
-    let hit_rate = rates.share.filter(|_| context.history.is_from_captures && !rates.is_measured)?;
-    let [hits, misses] = ["keyspace_hits", "keyspace_misses"].map(|field| node.amount(field) as f64);
-    let (before, (decrease, reads)) = (hits / (hits + misses).max(1.0), COLLAPSE);
-    (before - hit_rate >= decrease && rates.reads >= reads).then_some((
-        hit_rate,
-        before,
-        "since the node started",
-    ))
+/// Finds a decrease of the hit rate. Captures can be too short to measure one, so they are compared with the counters since the start
+/// of the node.
+fn find_fallen_hit_rate(context: &Context<'_>, node: Node<'_>, rates: &HitRate) -> Option<FallenHitRate> {
+    if let Some(decrease) = rates.decrease {
+        let hit_rate = f64::from(decrease.hit_rate);
+        return Some(FallenHitRate { hit_rate, before: f64::from(decrease.usual), when: "before" });
+    }
+    if !context.history.is_from_captures || rates.is_measured {
+        return None;
+    }
+
+    let hit_rate = rates.share?;
+    let hits = node.amount("keyspace_hits") as f64;
+    let misses = node.amount("keyspace_misses") as f64;
+    let before = hits / (hits + misses).max(1.0);
+
+    let has_collapsed = before - hit_rate >= COLLAPSE_DECREASE && rates.reads >= COLLAPSE_READS;
+    has_collapsed.then_some(FallenHitRate { hit_rate, before, when: "since the node started" })
 }
 
 /// Why a primary without a finding is not clear.

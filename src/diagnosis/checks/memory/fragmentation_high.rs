@@ -63,9 +63,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         return Clear;
     }
 
-    let scripts = node.script_engine_memory().1;
-    // Their heap has gaps of its own: it takes up to twice what they use.
-    let scripts = if scripts > context.limits.lua_memory_bytes { scripts.saturating_mul(2) } else { 0 };
+    let scripts = estimate_script_heap(context, node);
     let wasted = wasted - scripts as f64;
     if wasted <= least {
         return Clear;
@@ -104,4 +102,15 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         .with_evidence("not_counted", Bytes(split.not_counted))
         .with_optional_evidence("peak", node.unsigned("used_memory_peak").map(Bytes));
     cause.add_steps(finding, node).into()
+}
+
+/// Estimates the bytes that large script engines hold outside the used memory; 0 if they are within `lua_memory_bytes`.
+fn estimate_script_heap(context: &Context<'_>, node: Node<'_>) -> u64 {
+    let (_, uncounted) = node.script_engine_memory();
+    if uncounted <= context.limits.lua_memory_bytes {
+        return 0;
+    }
+
+    // The heap of the engines has gaps of its own: it takes up to twice what they use.
+    uncounted.saturating_mul(2)
 }

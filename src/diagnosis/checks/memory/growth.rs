@@ -40,9 +40,10 @@ pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding
     finding.summary +=
         &format!(" In the last {}, {what}{place}.", format_seconds(now.at.seconds_since(before.at)));
 
-    match are_more && node.find_big_keys().is_none() {
-        true => finding.with_nodes("FULL", []).with_nodes("NUMEROUS", [node.member]),
-        false => finding,
+    if are_more && node.find_big_keys().is_none() {
+        finding.with_nodes("FULL", []).with_nodes("NUMEROUS", [node.member])
+    } else {
+        finding
     }
 }
 

@@ -39,11 +39,11 @@ pub(super) fn find_host_parts<'a>(nodes: &[Node<'a>], memory: u64) -> Vec<HostPa
     let mut parts = Vec::new();
     for kind in [PartKind::Keys, PartKind::Fragmentation, PartKind::CopiedPages] {
         let bytes = nodes.iter().map(|node| kind.measure(*node)).fold(0, u64::saturating_add);
-        let largest = nodes
-            .iter()
-            .max_by_key(|node| kind.measure(**node))
-            .filter(|_| bytes as f64 > memory as f64 * NAMED_SHARE);
-        parts.extend(largest.map(|node| HostPart { kind, bytes, node: *node }));
+        if bytes as f64 > memory as f64 * NAMED_SHARE
+            && let Some(largest) = nodes.iter().max_by_key(|node| kind.measure(**node))
+        {
+            parts.push(HostPart { kind, bytes, node: *largest });
+        }
     }
     parts.sort_by_key(|part| std::cmp::Reverse(part.bytes));
     parts

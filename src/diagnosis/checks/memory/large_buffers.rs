@@ -57,18 +57,20 @@ pub(super) fn find_large_buffers<'a>(nodes: &[Node<'a>], limit: MemoryLimit) -> 
     for &kind in kinds {
         let sizes = nodes.iter().map(|node| (measure(*node, kind, limit), *node));
         let bytes = sizes.clone().map(|(bytes, _)| bytes).fold(0, u64::saturating_add);
-        buffers.extend(sizes.max_by_key(|(bytes, _)| *bytes).map(|(_, node)| LargeBuffer {
-            kind,
-            bytes,
-            node,
-        }));
+        if let Some((_, node)) = sizes.max_by_key(|(bytes, _)| *bytes) {
+            buffers.push(LargeBuffer { kind, bytes, node });
+        }
     }
 
     buffers.sort_by_key(|buffer| std::cmp::Reverse(buffer.bytes));
     let sum: f64 = buffers.iter().map(|buffer| buffer.bytes as f64).sum();
     let is_reason = sum > size * LARGE_SHARE * 2.0
         || buffers.first().is_some_and(|largest| largest.bytes as f64 > size * LARGE_SHARE);
-    buffers.retain(|buffer| is_reason && buffer.bytes as f64 > size * NAMED_SHARE);
+    if !is_reason {
+        return Vec::new();
+    }
+
+    buffers.retain(|buffer| buffer.bytes as f64 > size * NAMED_SHARE);
     buffers
 }
 
@@ -136,7 +138,10 @@ pub(in crate::checks) fn with_steps_for_buffer(
 /// peers fill all buffers alike.
 pub(in crate::checks) fn find_slow_peer<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a Member> {
     let links = node.snapshot.bus_links.as_ref().ok()?;
-    context.view.member(links.slowest_peer.filter(|_| links.buffer_used_max > links.buffer_used / 2)?)
+    if links.buffer_used_max <= links.buffer_used / 2 {
+        return None;
+    }
+    context.view.member(links.slowest_peer?)
 }
 
 /// Lowers the backlog of a shard to what is written to it in some time, or to a small share of `maxmemory` if that is less.

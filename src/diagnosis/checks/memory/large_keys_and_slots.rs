@@ -63,7 +63,7 @@ pub(in crate::checks) fn with_large_data(
         .with_nodes(role::GROWN, [])
         .with_nodes("NUMEROUS", [])
         .with_nodes("FULL", member)
-        .with_nodes("TAGGED", member.filter(|_| large_slot.is_some()))
+        .with_nodes("TAGGED", if large_slot.is_some() { member } else { None })
         .with_words("DATABASE", databases)
 }
 

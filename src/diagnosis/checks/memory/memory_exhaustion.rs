@@ -90,8 +90,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         )
     };
 
-    let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
-    let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
+    let client_buffers = node.measure_buffer(BufferKind::Clients);
+    let has_large_buffers = client_buffers as f64 > limit as f64 * LARGE_SHARE;
     let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
     let headline = match refusals {
         Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s."),
@@ -115,7 +115,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     .with_evidence("limit", Ratio(allowed))
     .with_evidence("policy", policy)
     .with_evidence("evictable", Ratio(evictable))
-    .with_optional_evidence("client_buffers", client_buffers.map(Bytes));
+    .with_optional_evidence("client_buffers", has_large_buffers.then_some(Bytes(client_buffers)));
     with_steps_for_full_memory(context, finding, node).into()
 }
 
@@ -143,7 +143,8 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     let resident = nodes.iter().filter_map(|node| Some((*node, node.unsigned("used_memory_rss")?)));
     let used =
         resident.map(|(node, rss)| (node, rss.saturating_add(CopiedPages.measure(node)))).collect_vec();
-    let Some(memory) = context.hosts().memory_size(nodes).filter(|_| !used.is_empty()) else {
+    let memory = if used.is_empty() { None } else { context.hosts().memory_size(nodes) };
+    let Some(memory) = memory else {
         return Unknown(format!("the memory size of {} is not known", host.name));
     };
 
@@ -187,7 +188,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         .with_map("nodes", each);
 
     let excess = total.saturating_sub((memory as f64 * allowed) as u64);
-    with_steps_for_full_host(context, finding, &nodes, (memory, excess)).into()
+    with_steps_for_full_host(context, finding, &nodes, memory, excess).into()
 }
 
 /// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit.

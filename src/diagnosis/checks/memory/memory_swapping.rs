@@ -29,7 +29,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
     let ratio = node.number("mem_fragmentation_ratio");
     let used = node.unsigned("used_memory");
-    let resident = node.unsigned("used_memory_rss").filter(|_| !node.snapshot.lacks_resident_memory());
+    let resident =
+        if node.snapshot.lacks_resident_memory() { None } else { node.unsigned("used_memory_rss") };
     let (Some(ratio), Some(used), Some(resident)) = (ratio, used, resident) else {
         return Unknown(format!("{node} does not report its memory"));
     };
@@ -62,8 +63,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let replica =
         replicas_for_handover(context, node.member).min_by_key(|it| Reverse(context.free_memory(it)));
     // The only node with its keys must not be restarted.
-    let restarted = Some(node.member).filter(|node| replica.is_some() || !node.is_primary());
-    finding.with_nodes(role::REPLICA, replica).with_nodes("SWAPPED", restarted).into()
+    let may_restart = replica.is_some() || !node.member.is_primary();
+    finding
+        .with_nodes(role::REPLICA, replica)
+        .with_nodes("SWAPPED", may_restart.then_some(node.member))
+        .into()
 }
 
 /// Bytes of the replication backlog that are allocated and were never written, so they are not resident.

@@ -22,7 +22,8 @@ pub(super) fn with_steps_for_full_memory(context: &Context<'_>, finding: Finding
 
     if let Some(largest) = buffers.first() {
         // The same writes fill the keys and the backlog.
-        let finding = with_surge(context, finding, primary.filter(|_| largest.kind == BufferKind::Backlog));
+        let written = if largest.kind == BufferKind::Backlog { primary } else { None };
+        let finding = with_surge(context, finding, written);
         return with_steps_for_buffer(context, finding, node, largest.kind);
     }
 
@@ -42,7 +43,8 @@ pub(super) fn with_steps_for_full_host(
     context: &Context<'_>,
     mut finding: Finding,
     nodes: &[Node<'_>],
-    (memory, excess): (u64, u64),
+    memory: u64,
+    excess: u64,
 ) -> Finding {
     let parts = find_host_parts(nodes, memory);
     let buffers = find_large_buffers(nodes, MemoryLimit::Host(memory));

@@ -16,8 +16,12 @@ pub(in crate::checks) fn explain_by_import(
     let hidden = nodes.iter().map(|node| find_hidden_owners(context.view, node)).collect_vec();
     let explained = SlotSet::from_slots(hidden.iter().flatten().map(|(slot, _)| *slot));
     let is_explained = !slots.is_empty() && slots.difference(&explained).is_empty();
+    if !is_explained {
+        return finding;
+    }
+
     let first = nodes.iter().zip(&hidden).find_map(|(target, hidden)| Some((*target, *hidden.first()?)));
-    let Some((target, (slot, owner))) = first.filter(|_| is_explained) else { return finding };
+    let Some((target, (slot, owner))) = first else { return finding };
 
     let summary = format!(
         "{} {target} still imports slot {slot}, and has missed that {owner} owns it now.",

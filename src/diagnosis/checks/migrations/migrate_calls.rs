@@ -10,14 +10,14 @@ pub(super) struct StallCause<'a> {
     pub(super) failure: Option<&'a FailedMigrate>,
 }
 
-/// `None` if the counters of the source are unknown.
+/// Finds why the keys of open slots do not move; `None` if a node or the counters of the source are unknown.
 pub(super) fn find_stall_cause<'a>(
     context: &Context<'a>,
-    ends: (Option<NodeId>, Option<NodeId>),
+    source: Option<NodeId>,
+    target: Option<NodeId>,
     slots: &SlotSet,
 ) -> Option<StallCause<'a>> {
-    let (source, target) = ends.0.zip(ends.1)?;
-    let calls = context.history.migrate_calls.0.get(&(source, target))?;
+    let calls = context.history.migrate_calls.0.get(&(source?, target?))?;
     let open = context.history.migrations.iter().filter(|open| !open.slots.intersection(slots).is_empty());
     let is_empty = open.map(|open| open.keys_remaining).all_equal_value() == Ok(Some(0));
 

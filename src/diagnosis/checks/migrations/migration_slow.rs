@@ -46,7 +46,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
         .map_or(String::new(), |keys| format!("; {} left", format_count_with(keys, "key is", "keys are")));
 
     // A failure is known long before the migration counts as stalled.
-    let cause = find_stall_cause(context, (source, target), &slots).filter(|cause| cause.failure.is_some());
+    let cause = find_stall_cause(context, source, target, &slots).filter(|cause| cause.failure.is_some());
     let failed = cause.as_ref().map_or(String::new(), |cause| format!("; {}", cause.words));
     let headline =
         format!("Slot migration from {} to {} open for {}.", ends[0], ends[1], format_seconds(longest));

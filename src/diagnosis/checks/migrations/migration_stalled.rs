@@ -48,12 +48,16 @@ pub static CHECK: Check = check! {
     metrics: &["slots_open", "migration_keys_remaining"],
 };
 
-/// Source and target of a migration.
-type SourceAndTarget = (Option<NodeId>, Option<NodeId>);
+/// The two nodes of a migration, as far as they are known.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct MigrationEnds {
+    source: Option<NodeId>,
+    target: Option<NodeId>,
+}
 
 /// A problem with some slots that move from one node to another.
 struct StalledSlots {
-    ends: SourceAndTarget,
+    ends: MigrationEnds,
     reason: &'static str,
     slots: SlotSet,
     description: String,
@@ -62,7 +66,7 @@ struct StalledSlots {
 }
 
 impl StalledSlots {
-    fn new(ends: SourceAndTarget, reason: &'static str, slots: SlotSet, description: String) -> Self {
+    fn new(ends: MigrationEnds, reason: &'static str, slots: SlotSet, description: String) -> Self {
         Self { ends, reason, slots, description, has_ended: false }
     }
 
@@ -86,7 +90,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     stalled.extend(atomic::find_stalled(context));
     stalled.extend(unlisted);
 
-    let mut by_ends: BTreeMap<SourceAndTarget, Vec<StalledSlots>> = BTreeMap::new();
+    let mut by_ends: BTreeMap<MigrationEnds, Vec<StalledSlots>> = BTreeMap::new();
     for new in stalled {
         let known = by_ends.entry(new.ends).or_default();
         let same =
@@ -108,7 +112,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     CheckState::from_findings(findings).or_unknown(why_unknown)
 }
 
-/// What this poll and the previous one show; if there was none, what this one shows.
+/// Returns what `find` finds in both this poll and the previous one. In the first poll, it returns all that `find` finds.
 fn find_confirmed<T: Ord + Clone>(
     context: &Context<'_>,
     find: fn(&ClusterView) -> BTreeSet<T>,
@@ -120,39 +124,25 @@ fn find_confirmed<T: Ord + Clone>(
     }
 }
 
-fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[StalledSlots]) -> Finding {
-    let source = context.end_label(ends.0);
-    let target = context.end_label(ends.1);
+fn build_finding(context: &Context<'_>, ends: MigrationEnds, stalled: &[StalledSlots]) -> Finding {
     let slots = SlotSet::union_of(stalled.iter().map(|part| &part.slots));
-    let words = match stalled {
-        [only] => only.description.clone(),
-        _ => stalled.iter().map(StalledSlots::describe).join("; "),
-    };
     // Open slots come first: they harm clients, and prevent atomic migrations.
     let open = stalled.iter().filter(|part| part.mechanism() == MigrationMechanism::SetSlot);
     let open = SlotSet::union_of(open.map(|part| &part.slots));
-    // After a failover, that is the cause, and the calls were those of another node.
-    let failover = setslot::describe_failover(context, ends).filter(|_| !open.is_empty());
-    let has_cause =
-        !open.is_empty() && failover.is_none() && stalled.iter().all(|part| part.reason != "failed_over");
-    let cause = find_stall_cause(context, ends, &open).filter(|_| has_cause);
-    let words = failover.iter().chain(cause.iter().map(|cause| &cause.words)).chain([&words]).join("; ");
-    let known_slots = slots.non_empty();
-    let noun = if known_slots.as_ref().is_some_and(|slots| slots.len() == 1) { "slot" } else { "slots" };
-    let (moved, details) = match &known_slots {
-        None => (String::new(), format!("State: {words}.")),
-        Some(slots) if slots.ranges().len() == 1 => (format!("{noun} {slots} "), format!("State: {words}.")),
-        Some(slots) => (format!("{} slots ", slots.len()), format!("State of slots {slots}: {words}.")),
+
+    // If an end has failed over, the failover is the cause, and the calls of MIGRATE were those of another node.
+    let failover = if open.is_empty() { None } else { setslot::describe_failover(context, ends) };
+    let has_failed_over = failover.is_some() || stalled.iter().any(|part| part.reason == "failed_over");
+    let cause = if open.is_empty() || has_failed_over {
+        None
+    } else {
+        find_stall_cause(context, ends.source, ends.target, &open)
     };
-    let subject = Subject { slots: known_slots.clone(), ..Subject::nodes([&source, &target]) };
-    let headline = format!("Slot migration stalled: {moved}from {source} to {target}.");
-    let [at_source, at_target] = [ends.0, ends.1].map(|end| context.view.count_keys_at(end?, &slots));
-    let finding = Finding::new(subject, headline)
-        .with_details(details)
-        .with_magnitude(slots.share())
-        .with_optional_evidence("slots", known_slots)
-        .with_evidence("source", &source)
-        .with_evidence("target", &target)
+
+    let reason = failover.as_deref().or(cause.as_ref().map(|cause| cause.words.as_str()));
+    let at_source = ends.source.and_then(|id| context.view.count_keys_at(id, &slots));
+    let at_target = ends.target.and_then(|id| context.view.count_keys_at(id, &slots));
+    let finding = start_finding(context, ends, &slots, &describe_state(stalled, reason))
         .with_list("mechanism", stalled.iter().map(|part| part.mechanism().as_str()).dedup())
         .with_map("reasons", stalled.iter().map(|part| (part.reason, part.slots.clone())))
         .with_optional_evidence("owner", find_owner(context.view, &slots).map(describe_owner))
@@ -163,25 +153,54 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         return atomic::add_remedy(context, ends, stalled, finding);
     }
 
-    let restarted = ends.1.and_then(|id| context.view.member(id)).filter(|it| has_orphans_from_file(it));
-    if let Some(target) =
-        restarted.filter(|it| at_target != Some(0) && setslot::is_open_only_on(context.view, it, &open))
+    if let Some(target) = ends.target.and_then(|id| context.view.member(id))
+        && has_orphans_from_file(target)
+        && at_target != Some(0)
+        && setslot::is_open_only_on(context.view, target, &open)
     {
         return setslot::describe_orphans(context.view, target, &open, finding);
     }
 
     let finding = failed_migrate::add_failed_calls(context, ends, finding);
-    let finding = setslot::add_remedy(context, ends, &open, finding).with_impact(measure_impact(
-        context,
-        Effect::Redirected,
-        &open,
-    ));
-    match cause.and_then(|cause| cause.failure) {
-        Some(failure) => {
-            failed_migrate::add_remedy(context, &failure.error, add_failure(context, failure, finding))
-        }
-        None => finding,
+    let impact = measure_impact(context, Effect::Redirected, &open);
+    let finding = setslot::add_remedy(context, ends, &open, finding).with_impact(impact);
+    let Some(failure) = cause.and_then(|cause| cause.failure) else { return finding };
+    failed_migrate::add_remedy(context, &failure.error, add_failure(context, failure, finding))
+}
+
+/// Lists the problems of a migration, after their `reason` if it is known.
+fn describe_state(stalled: &[StalledSlots], reason: Option<&str>) -> String {
+    let problems = match stalled {
+        [only] => only.description.clone(),
+        _ => stalled.iter().map(StalledSlots::describe).join("; "),
+    };
+    match reason {
+        Some(reason) => format!("{reason}; {problems}"),
+        None => problems,
     }
+}
+
+/// Starts a finding with its sentences, its slots and its two nodes. `slots` is empty if they are not known.
+fn start_finding(context: &Context<'_>, ends: MigrationEnds, slots: &SlotSet, state: &str) -> Finding {
+    let source = context.end_label(ends.source);
+    let target = context.end_label(ends.target);
+    let known_slots = slots.non_empty();
+
+    let noun = if slots.len() == 1 { "slot" } else { "slots" };
+    let (moved, details) = match &known_slots {
+        None => (String::new(), format!("State: {state}.")),
+        Some(slots) if slots.ranges().len() == 1 => (format!("{noun} {slots} "), format!("State: {state}.")),
+        Some(slots) => (format!("{} slots ", slots.len()), format!("State of slots {slots}: {state}.")),
+    };
+    let headline = format!("Slot migration stalled: {moved}from {source} to {target}.");
+
+    let subject = Subject { slots: known_slots.clone(), ..Subject::nodes([&source, &target]) };
+    Finding::new(subject, headline)
+        .with_details(details)
+        .with_magnitude(slots.share())
+        .with_optional_evidence("slots", known_slots)
+        .with_evidence("source", &source)
+        .with_evidence("target", &target)
 }
 
 /// The primary that owns all of these slots, if it replies.

@@ -89,19 +89,42 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
             .with_evidence("free", Bytes(free))
             .with_optional_evidence("incoming", incoming.map(Bytes))
             .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));
-    // Valkey cancels atomic migrations on their source, Redis on their target. Other nodes have nothing to cancel.
-    let is_valkey = node.text("valkey_version").is_some();
+    with_cancelling_nodes(context, finding, node, open).into()
+}
+
+/// Sets the nodes on which the steps stop the migrations to `target`. Valkey cancels atomic migrations on their source, and Redis on
+/// their target.
+fn with_cancelling_nodes(
+    context: &Context<'_>,
+    finding: Finding,
+    target: Node<'_>,
+    open: &[&OpenMigration],
+) -> Finding {
+    let is_valkey = target.text("valkey_version").is_some();
     let is_atomic = open.iter().any(|open| open.mechanism == MigrationMechanism::Atomic);
-    let are_sources_known = open.iter().all(|open| open.source.is_some());
-    let sources = context.view.members.iter().filter(|member| match are_sources_known {
-        true => open.iter().any(|open| open.source == Some(member.id)),
-        false => member.is_primary() && member.id != target,
-    });
+    let sources = if is_atomic && is_valkey {
+        list_possible_sources(context.view, target.member, open)
+    } else {
+        Vec::new()
+    };
+
     finding
-        .with_nodes("IMPORTING", (!is_atomic).then_some(node.member))
-        .with_nodes(role::SOURCE, sources.filter(|_| is_atomic && is_valkey))
-        .with_nodes(role::TARGET, (is_atomic && !is_valkey).then_some(node.member))
-        .into()
+        .with_nodes("IMPORTING", (!is_atomic).then_some(target.member))
+        .with_nodes(role::SOURCE, sources)
+        .with_nodes(role::TARGET, (is_atomic && !is_valkey).then_some(target.member))
+}
+
+/// Lists the sources of the migrations to `target`, or all other primaries if a source is not known.
+fn list_possible_sources<'a>(
+    view: &'a ClusterView,
+    target: &Member,
+    open: &[&OpenMigration],
+) -> Vec<&'a Member> {
+    let members = view.members.iter();
+    if open.iter().any(|open| open.source.is_none()) {
+        return members.filter(|member| member.is_primary() && member.id != target.id).collect();
+    }
+    members.filter(|member| open.iter().any(|open| open.source == Some(member.id))).collect()
 }
 
 /// Estimated bytes of a migration that are still to come; `None` if its slots are not known.
@@ -115,7 +138,7 @@ fn estimate_incoming_bytes(context: &Context<'_>, open: &OpenMigration) -> Optio
     let keys = source.snapshot.count_keys().map(|(keys, _)| keys as f64);
 
     // Key counts do not cover all keys of an atomic migration.
-    let counted = open.keys_remaining.filter(|_| open.mechanism == MigrationMechanism::SetSlot);
+    let counted = if open.mechanism == MigrationMechanism::SetSlot { open.keys_remaining } else { None };
     let share = match (counted, keys) {
         (Some(left), Some(keys)) => left as f64 / keys.max(1.0),
         _ => f64::from(open.slots.len()) / f64::from(source.member.slots.len().max(1)),

@@ -23,16 +23,20 @@ pub(in crate::checks) fn seconds_since_last_pong(
     seconds_since_pong_to(context, id, viewers.map(|(viewer, _)| viewer))
 }
 
-/// The same for all peers.
+/// Seconds since any peer has received a pong from a node.
 pub(in crate::checks) fn seconds_since_any_pong(context: &Context<'_>, id: NodeId) -> Option<f64> {
     let ages = context.cache.pong_ages.get_or_init(|| list_pong_ages(context));
     ages[ages.binary_search_by_key(&id, |(id, _)| *id).ok()?].1
 }
 
-/// The same for all members, in one pass over the tables.
+/// Lists the seconds since any peer has received a pong from each member, in one pass over the node tables.
 fn list_pong_ages(context: &Context<'_>) -> Vec<(NodeId, Option<f64>)> {
     let mut ages = context.view.ids().map(|id| (id, None)).collect_vec();
-    for viewer in context.view.members.iter().filter(|_| !context.view.is_pasted) {
+    if context.view.is_pasted {
+        return ages;
+    }
+
+    for viewer in &context.view.members {
         let pongs = viewer.last_pongs();
         let mut position = 0;
         for (id, pong) in pongs.iter().filter(|(id, _)| *id != viewer.id) {
@@ -53,7 +57,7 @@ fn measure_pong_age(context: &Context<'_>, viewer: &Member, pong: WallTime) -> O
     (pong.0 > 0 && !is_own_start).then_some(age)
 }
 
-/// The same for these peers.
+/// Seconds since any of the `viewers` has received a pong from a node.
 pub(in crate::checks) fn seconds_since_pong_to<'a>(
     context: &Context<'_>,
     id: NodeId,

@@ -77,11 +77,13 @@ impl<'a> Restarts<'a> {
         let ids = self.all.iter().map(|restart| restart.node).sorted().dedup();
         let nodes = ids.filter_map(|id| context.view.member(id)).collect_vec();
         let is_unlimited = self.typical.last_seen.maxmemory == Some(0);
-        let [unlimited, limited] = [is_unlimited, !is_unlimited].map(|is| nodes.iter().filter(move |_| is));
+        let unlimited = if is_unlimited { nodes.as_slice() } else { &[] };
+        let limited = if is_unlimited { &[] } else { nodes.as_slice() };
+
         finding
             .in_situation(choose_situation(&self.typical))
-            .with_nodes("UNLIMITED", unlimited.copied())
-            .with_nodes("LIMITED", limited.copied())
+            .with_nodes("UNLIMITED", unlimited.iter().copied())
+            .with_nodes("LIMITED", limited.iter().copied())
             .with_nodes(role::RUNNING, nodes.iter().copied().filter(|node| node.has_its_address()))
             .with_nodes("RESTARTED", nodes.iter().copied())
     }

@@ -49,11 +49,21 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
 /// Whether a link that is down has not worked since the previous poll. Each `CLUSTER MEET` of a known node closes that link for a
 /// moment. A new pong in whole seconds proves nothing, because gossip passes it on from other nodes.
 fn has_stayed_down(before: &Member, now: &Member, id: NodeId) -> bool {
-    let [earlier, pong] = [before, now]
-        .map(Member::last_pongs)
-        .map(|pongs| Some(pongs[pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?].1.0));
-    let has_new_pong = pong > earlier && pong.is_some_and(|micros| micros % 1_000_000 != 0);
-    before.is_disconnected_from(id) && !has_new_pong
+    if !before.is_disconnected_from(id) {
+        return false;
+    }
+
+    let find_pong_micros = |member: &Member| {
+        let pongs = member.last_pongs();
+        let index = pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?;
+        let (_, pong) = pongs[index];
+        Some(pong.0)
+    };
+    let Some(pong) = find_pong_micros(now) else { return true };
+
+    let is_new = find_pong_micros(before).is_none_or(|earlier| pong > earlier);
+    let is_whole_second = pong % 1_000_000 == 0;
+    !is_new || is_whole_second
 }
 
 /// A sentence about a setting of a live node that keeps most peers from its cluster bus; empty without one.
@@ -65,13 +75,13 @@ pub(super) fn describe_bus_difference(context: &Context<'_>, member: &Member) ->
     });
 
     let different = if own == "yes" { all - with_tls } else { with_tls };
-    match different * 2 >= all {
-        true => format!(
-            " It has tls-cluster {own}, unlike {}: set the same value on all nodes.",
-            format_count(different, "peer")
-        ),
-        false => String::new(),
+    if different * 2 < all {
+        return String::new();
     }
+    format!(
+        " It has tls-cluster {own}, unlike {}: set the same value on all nodes.",
+        format_count(different, "peer")
+    )
 }
 
 /// The port on which the cluster bus of a live node listens, if peers look for it at another one, and none is connected
@@ -81,11 +91,16 @@ pub(super) fn find_unannounced_bus_port(
     member: &Member,
     is_cut_off: bool,
 ) -> Option<u16> {
-    let snapshot = member.snapshot.as_deref().filter(|_| member.is_up())?;
+    if !member.is_up() {
+        return None;
+    }
+
+    let snapshot = member.snapshot.as_deref()?;
     let own_row = member.own_row()?;
-    let client_port = match context.view.facts.uses_tls {
-        true => own_row.address.as_ref()?.port,
-        false => snapshot.unsigned("tcp_port")?.try_into().ok()?,
+    let client_port = if context.view.facts.uses_tls {
+        own_row.address.as_ref()?.port
+    } else {
+        snapshot.unsigned("tcp_port")?.try_into().ok()?
     };
 
     let configured = snapshot.unsigned_setting("cluster-port").and_then(|port| u16::try_from(port).ok());

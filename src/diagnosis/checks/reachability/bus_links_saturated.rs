@@ -31,7 +31,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let limit = node.snapshot.bus_link_buffer_limit();
     let used = node.snapshot.bus_links.as_ref().ok().map(|links| links.buffer_used_max);
     let closed = context.previous.rate(node.index, node.snapshot, count_closed_links);
-    let may_close = closed.is_none() && count_closed_links(node.snapshot) > Some(0);
+    let may_close = closed.is_none() && count_closed_links(node.snapshot).is_some_and(|count| count > 0);
     // Without CONFIG GET and CLUSTER LINKS, the counter of closed links is all that shows the problem.
     let is_counter_enough = closed.is_some()
         && context.lacks_command(node, CommandId::ConfigGet)
@@ -48,15 +48,16 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         _ => None,
     };
 
-    match full {
-        _ if full == Some(true) || closed.is_some() => {
-            build_finding(context, node, used.zip(limit), closed.unwrap_or(0.0)).into()
-        }
-        _ if may_close => Unknown(format!("{node} has closed full bus links, and it is not known when")),
-        Some(_) => Clear,
-        None if is_counter_enough => Clear,
-        None => Unknown(format!("{node} does not report its bus links and their limit")),
+    if full == Some(true) || closed.is_some() {
+        return build_finding(context, node, used.zip(limit), closed.unwrap_or(0.0)).into();
     }
+    if may_close {
+        return Unknown(format!("{node} has closed full bus links, and it is not known when"));
+    }
+    if full.is_none() && !is_counter_enough {
+        return Unknown(format!("{node} does not report its bus links and their limit"));
+    }
+    Clear
 }
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, buffer: Option<(u64, u64)>, closed: f64) -> Finding {

@@ -78,10 +78,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         situation => situation,
     };
 
-    let reason = error.filter(|_| situation != situation::NO_CONNECTION).map(|error| {
-        let text = error.to_string();
-        format!("Error: {}.", text.trim_end_matches('.'))
-    });
+    let reason = match error {
+        Some(error) if situation != situation::NO_CONNECTION => {
+            format!("Error: {}.", error.to_string().trim_end_matches('.'))
+        }
+        _ => String::new(),
+    };
     let cause =
         if situation == NO_SEED_REPLIES { " Host or port is wrong, or the servers are down." } else { "" };
     let silence = match known {
@@ -93,7 +95,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let finding = finding
         .with_headline(format!("Cluster unreachable: {silence}."))
-        .with_details(reason.unwrap_or_default())
+        .with_details(reason)
         .with_details(cause)
         .in_situation(situation)
         .with_optional_evidence("advice", most_common.and_then(|(.., cause)| cause.advice()))

@@ -62,6 +62,17 @@ pub fn compute_gossip_limit(limits: &Limits, bound: f64) -> f64 {
     (bound * limits.gossip_factor).min(limits.gossip_messages_per_second.max(bound))
 }
 
+/// The bus messages of a node per second, and what they are compared with.
+#[derive(Clone, Copy)]
+struct GossipRate {
+    rate: f64,
+    /// The most that a node of a stable cluster sends.
+    bound: f64,
+    /// The rate above which the check fires.
+    limit: f64,
+    is_critical: bool,
+}
+
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(rate) = context.rate_of_last_minute(node, Counter::GossipMessages) else {
         return Unknown(format!(
@@ -75,26 +86,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let bound = context.view.max_bus_message_rate(timeout);
     let limit = compute_gossip_limit(limits, bound);
     let is_high = rate > limit && rate - measure_pings_to_failed_peers(context, node, rate) > limit;
-    let excuse = is_high.then(|| find_excuse(context, node, rate)).flatten();
+    let is_critical = rate > limits.gossip_messages_critical_per_second;
+    let excuse = if is_high { find_excuse(context, node, rate) } else { None };
+
     let publish = PublishLoad::measure(context, node);
     let too_much = publish.filter(|load| load.bytes > limits.publish_bytes_per_second as f64);
-    let critical = rate > limits.gossip_messages_critical_per_second;
     let finding = if is_high && excuse.is_none() {
-        let cause = causes::find_cause(context, node, rate, bound);
-        let level = if critical { " (critical)" } else { "" };
-        let headline = format!("{node} sends {rate:.1} bus messages/s, more than {limit:.1}/s{level}.");
-        let mut details = format!(
-            "That is because {}. {} with a node timeout of {timeout:.0} s {} {bound:.1}/s.",
-            cause.words,
-            format_count(nodes, "node"),
-            choose_form(nodes, "explains", "explain")
-        );
-        details.extend(too_much.map(|load| format!(" {}.", load.describe("this node"))));
-        causes::with_meeting_node(context, node, Finding::new(Subject::node(node.member), headline))
-            .with_details(details)
-            .with_magnitude(rate / limit)
-            .with_fluctuation(measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent))
-            .in_situation(cause.situation)
+        build_gossip_finding(context, node, GossipRate { rate, bound, limit, is_critical }, too_much)
     } else if let Some(load) = too_much {
         build_publish_finding(context, node, load)
     } else {
@@ -107,7 +105,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("rate", PerSecond(rate))
         .with_evidence("limit", PerSecond(limit))
         .with_evidence("bound", PerSecond(bound))
-        .with_evidence("critical", critical)
+        .with_evidence("critical", is_critical)
         .with_evidence("nodes", Count(nodes as u64))
         .with_evidence("node_timeout", Seconds(timeout))
         .with_optional_evidence("publish", published.map(PerSecond))
@@ -135,13 +133,46 @@ fn find_excuse(context: &Context<'_>, node: Node<'_>, rate: f64) -> Option<Strin
     if has_moved_slots(context, node) {
         return Some(format!("{node} takes part in a reshard, which may explain its bus messages"));
     }
+
     let may_be_regular =
         context.view.known_node_timeout().is_none() && rate <= context.limits.gossip_messages_per_second;
-    may_be_regular.then(|| {
-        format!(
-            "{node} sends {rate:.1} bus messages/s, and no node reports its cluster-node-timeout, which may explain them"
-        )
-    })
+    if !may_be_regular {
+        return None;
+    }
+    Some(format!(
+        "{node} sends {rate:.1} bus messages/s, and no node reports its cluster-node-timeout, which may explain them"
+    ))
+}
+
+/// Builds the finding for too many bus messages. `publish` is the load of `PUBLISH` if it exceeds its limit, too.
+fn build_gossip_finding(
+    context: &Context<'_>,
+    node: Node<'_>,
+    gossip: GossipRate,
+    publish: Option<PublishLoad>,
+) -> Finding {
+    let GossipRate { rate, bound, limit, is_critical } = gossip;
+    let level = if is_critical { " (critical)" } else { "" };
+    let headline = format!("{node} sends {rate:.1} bus messages/s, more than {limit:.1}/s{level}.");
+
+    let cause = causes::find_cause(context, node, rate, bound);
+    let nodes = context.view.members.len();
+    let timeout = context.node_timeout();
+    let mut details = format!(
+        "That is because {}. {} with a node timeout of {timeout:.0} s {} {bound:.1}/s.",
+        cause.words,
+        format_count(nodes, "node"),
+        choose_form(nodes, "explains", "explain")
+    );
+    if let Some(load) = publish {
+        details += &format!(" {}.", load.describe("this node"));
+    }
+
+    causes::with_meeting_node(context, node, Finding::new(Subject::node(node.member), headline))
+        .with_details(details)
+        .with_magnitude(rate / limit)
+        .with_fluctuation(measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent))
+        .in_situation(cause.situation)
 }
 
 fn build_publish_finding(context: &Context<'_>, node: Node<'_>, load: PublishLoad) -> Finding {

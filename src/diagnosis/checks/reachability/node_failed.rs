@@ -51,16 +51,17 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     let flagged_by = find_flagging_peers(context, member.id, FailureFlag::Fail);
     let role = member.role.map_or("node", |role| role.as_str());
-    let flags = format!(
-        "{} it as FAIL{}",
-        format_count_with(flagged_by.count, "peer flags", "peers flag"),
-        match member.is_up() {
-            _ if context.view.is_pasted => "",
-            _ if member.is_loading() => " while it is loading its keys",
-            true => ", but it replies to this exporter",
-            false => ", and it does not reply",
-        }
-    );
+    let state = if context.view.is_pasted {
+        ""
+    } else if member.is_loading() {
+        " while it is loading its keys"
+    } else if member.is_up() {
+        ", but it replies to this exporter"
+    } else {
+        ", and it does not reply"
+    };
+    let flagging = format_count_with(flagged_by.count, "peer flags", "peers flag");
+    let flags = format!("{flagging} it as FAIL{state}");
 
     let forgotten = list_forgotten_nodes(context);
     let is_forgotten = forgotten.iter().any(|node| node.id == member.id);
@@ -144,7 +145,9 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     for (node, at) in returned {
         let since_return = context.view.polled_at.seconds_since(at);
         let has_replied = matches!(last_keys(context, node.id), Seen { age, .. } if age <= since_return);
-        nodes.extend((!node.is_up() && !has_replied && node.slots.is_empty()).then_some(node));
+        if !node.is_up() && !has_replied && node.slots.is_empty() {
+            nodes.push(node);
+        }
     }
     nodes.sort_by_key(|node| &node.label);
     nodes
@@ -155,12 +158,12 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
 fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<(String, &'static str)> {
     let successor = context.view.find_successor(failed)?;
     let is_covered = context.view.coverage.covered == SlotSet::all();
-    let served = match is_covered {
-        _ if context.history.data_losses.contains_key(&successor.id) => {
-            "The new primary lacks most of its keys"
-        }
-        true => "Clients are served",
-        false => "The new primary serves its slots",
+    let served = if context.history.data_losses.contains_key(&successor.id) {
+        "The new primary lacks most of its keys"
+    } else if is_covered {
+        "Clients are served"
+    } else {
+        "The new primary serves its slots"
     };
 
     let takeover = if successor.shard == failed.shard {

@@ -69,16 +69,15 @@ fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let lost_links = find_lost_bus_links(context);
-    let findings =
-        context.view.members.iter().filter(|member| member.is_up() && !member.is_loading()).filter_map(
-            |member| {
-                let without_link = lost_links.get(&member.id).map_or(&[][..], Vec::as_slice);
-                let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
-                let listens_on = find_unannounced_bus_port(context, member, is_cut_off);
-                (is_cut_off || listens_on.is_some())
-                    .then(|| build_finding(context, member, without_link, listens_on))
-            },
-        );
+    let mut findings = Vec::new();
+    for member in context.view.members.iter().filter(|member| member.is_up() && !member.is_loading()) {
+        let without_link = lost_links.get(&member.id).map_or(&[][..], Vec::as_slice);
+        let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
+        let listens_on = find_unannounced_bus_port(context, member, is_cut_off);
+        if is_cut_off || listens_on.is_some() {
+            findings.push(build_finding(context, member, without_link, listens_on));
+        }
+    }
 
     let mut tables = context.view.members.iter().filter_map(Member::cluster_nodes);
     let lacks_link = |id: &NodeId| context.view.member(*id).is_some_and(Member::is_up);

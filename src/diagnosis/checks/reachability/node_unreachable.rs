@@ -123,7 +123,11 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
 
 /// The finding for a node that replies on the old connection, and takes no new one.
 fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
-    let ConnectFailure { error, cause } = find_failed_probes(member).filter(|_| !member.is_failed)?;
+    if member.is_failed {
+        return None;
+    }
+
+    let ConnectFailure { error, cause } = find_failed_probes(member)?;
     let reason = error.to_string();
     let headline = format!("No new connection to {member}.");
     let details = format!(
@@ -131,12 +135,13 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
         reason.trim_end_matches('.')
     );
 
-    let situation = match is_at_connection_limit(context, member) {
-        true => "connections_rejected",
-        false => find_situation(error).unwrap_or("no_new_connection"),
+    let situation = if is_at_connection_limit(context, member) {
+        "connections_rejected"
+    } else {
+        find_situation(error).unwrap_or("no_new_connection")
     };
     // The advice is for the first attempt to reach a seed, and this address has worked.
-    let cause = Some(cause).filter(|_| situation == situation::LOGIN_REJECTED);
+    let cause = if situation == situation::LOGIN_REJECTED { Some(cause) } else { None };
     Some(build_finding(context, member, headline, error, cause).with_details(details).in_situation(situation))
 }
 

@@ -68,10 +68,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn describe_state(view: &ClusterView, voter: &Member) -> String {
-    let words = match voter.is_up() {
-        _ if view.is_pasted => "",
-        true => "answers, ",
-        false => "does not answer, ",
+    let words = if view.is_pasted {
+        ""
+    } else if voter.is_up() {
+        "answers, "
+    } else {
+        "does not answer, "
     };
     format!("{words}suspected by {}", format_count(voter.flagged_by, "peer"))
 }
@@ -100,6 +102,10 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         }
     }
 
+    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
+    let isolated = context.view.voting_members().filter(|voter| {
+        cut_off.iter().any(|it| it.id == voter.id) || context.view.find_presence(voter) == Presence::CutOff
+    });
     let finding = Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .with_evidence("voters", Count(voters as u64))
@@ -107,18 +113,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         .with_list("present", present)
         .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
         .with_list("missing_that_reply", &cut_off)
-        .with_nodes(
-            role::CUTOFF,
-            context
-                .view
-                .voting_members()
-                .filter(|voter| {
-                    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
-                    cut_off.iter().any(|it| it.id == voter.id)
-                        || context.view.find_presence(voter) == Presence::CutOff
-                })
-                .sorted_by_key(|voter| &voter.label),
-        )
+        .with_nodes(role::CUTOFF, isolated.sorted_by_key(|voter| &voter.label))
         .with_nodes(role::WRONG, wrong)
         .with_words("LISTENING_PORT", ports);
     add_recovery(context, finding, &down)

@@ -18,8 +18,11 @@ pub(in crate::checks) struct FullSync {
 /// overflowed within the last hour, the estimate has been too low, so the sync takes at least `backlog_write_seconds`. `None` for
 /// replicas, and without a rate of writes.
 pub(in crate::checks) fn estimate_full_sync(context: &Context<'_>, node: Node<'_>) -> Option<FullSync> {
-    let rate =
-        (*context.history.settled_write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
+    if !node.member.is_primary() {
+        return None;
+    }
+
+    let rate = (*context.history.settled_write_rates.get(node.index)?)?;
     let dataset = node.snapshot.dataset_memory().or_else(|| node.counted_memory())?;
     let mut seconds = (dataset as f64 / SYNC_SPEED).max(node.amount("rdb_last_bgsave_time_sec") as f64);
     if has_overflowed(context, node) {

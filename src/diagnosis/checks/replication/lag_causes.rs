@@ -41,7 +41,7 @@ pub(super) enum LagCause {
     CatchingUp,
     SlowDisk,
     ApplyingWrites,
-    /// With the situation in the runbook of `node_saturated`.
+    /// The main thread of the replica is busy. The value is the situation in the runbook of `node_saturated`.
     Busy(&'static str),
     Undecided,
 }
@@ -66,15 +66,27 @@ impl LagCause {
     }
 }
 
-/// A cause, and the part of a sentence that names it.
-type Explanation = (LagCause, String);
+/// Why a replica lags, for the steps and for the reader.
+pub(super) struct LagExplanation {
+    pub(super) cause: LagCause,
+    /// The part of a sentence that names the cause.
+    pub(super) text: String,
+}
 
-pub(super) fn explain_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Explanation {
+impl LagExplanation {
+    fn new(cause: LagCause, text: impl Into<String>) -> Self {
+        Self { cause, text: text.into() }
+    }
+}
+
+pub(super) fn explain_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> LagExplanation {
     let Some(node) = replica.node else { return explain_silence(replica) };
     explain_unapplied(replica, node)
         .or_else(|| explain_busy(context, replica, node))
         .or_else(|| explain_link(context, replica, node))
-        .unwrap_or_else(|| (LagCause::Undecided, list_remaining_causes(context, replica, node)))
+        .unwrap_or_else(|| {
+            LagExplanation::new(LagCause::Undecided, list_remaining_causes(context, replica, node))
+        })
 }
 
 /// Whether a pause holds up the writes that a replica has received. The connection of the primary then counts as a blocked client.
@@ -94,46 +106,58 @@ fn may_be_paused(node: Node<'_>) -> bool {
     }
 }
 
-fn explain_silence(replica: &LaggingReplica<'_>) -> Explanation {
-    let (cause, text) = if replica.member.is_busy() {
-        (LagCause::Script, "a script blocks it")
-    } else if replica.details.has_stopped_applying && !replica.is_frozen() {
+fn explain_silence(replica: &LaggingReplica<'_>) -> LagExplanation {
+    if replica.member.is_busy() {
+        return LagExplanation::new(LagCause::Script, "a script blocks it");
+    }
+    if replica.is_frozen() {
+        let text = "its process is stopped or blocked, or its network is down";
+        return LagExplanation::new(LagCause::DoesNotReply, text);
+    }
+    if replica.details.has_stopped_applying {
         let text = "it is probably paused by CLIENT PAUSE ALL, because it applies nothing and still reports to the primary";
-        (LagCause::PausedForAll, text)
-    } else if replica.is_frozen() {
-        (LagCause::DoesNotReply, "its process is stopped or blocked, or its network is down")
-    } else {
-        (
-            LagCause::DoesNotReply,
-            "it still reports to the primary, so it is overloaded or its network is slow",
-        )
-    };
-    (cause, text.to_owned())
+        return LagExplanation::new(LagCause::PausedForAll, text);
+    }
+
+    let text = "it still reports to the primary, so it is overloaded or its network is slow";
+    LagExplanation::new(LagCause::DoesNotReply, text)
 }
 
-fn explain_unapplied(replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<Explanation> {
+fn explain_unapplied(replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<LagExplanation> {
     let details = &replica.details;
     let amount = details.unapplied.map_or_else(|| "writes".to_owned(), format_bytes);
     if is_paused(replica) {
         let text = format!("it is paused by CLIENT PAUSE, and has received {amount} that it does not apply");
-        return Some((LagCause::Paused, text));
+        return Some(LagExplanation::new(LagCause::Paused, text));
     }
 
     let is_stuck = details.has_stopped_applying || details.rates.is_none();
-    let unapplied = details.unapplied.filter(|bytes| is_stuck && *bytes > 0)?;
+    let unapplied = details.unapplied?;
+    if !is_stuck || unapplied == 0 {
+        return None;
+    }
+
     if details.has_complete_write() || (may_be_paused(node) && unapplied >= replica.lag.bytes / 2) {
         let text =
             format!("it has received {amount} that it does not apply, because of a pause or one large write");
-        return Some((LagCause::PauseOrLargeWrite, text));
+        return Some(LagExplanation::new(LagCause::PauseOrLargeWrite, text));
     }
 
     let is_one_write = unapplied >= LARGE_WRITE && details.max_next_write >= replica.lag.bytes / 2;
+    if !is_one_write || details.has_stopped_receiving {
+        return None;
+    }
+
     let speed = details.rates.map(|rates| format!(" at {}", format_byte_rate(rates.received)));
     let text = format!("one large write is still arriving ({amount} so far{})", speed.unwrap_or_default());
-    (is_one_write && !details.has_stopped_receiving).then_some((LagCause::LargeWrite, text))
+    Some(LagExplanation::new(LagCause::LargeWrite, text))
 }
 
-fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<Explanation> {
+fn explain_busy(
+    context: &Context<'_>,
+    replica: &LaggingReplica<'_>,
+    node: Node<'_>,
+) -> Option<LagExplanation> {
     let load = find_load(context, node)?;
     let time = load.time_use.as_deref();
     let has_long_calls =
@@ -143,23 +167,24 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
     let is_held_up = is_busy || !has_time_to_spare(replica, node, load);
 
     if is_held_up && replica.details.has_delayed_fsyncs {
-        return Some((
-            LagCause::SlowDisk,
-            "its disk is slow, and takes more than 2 s to write the AOF".to_owned(),
-        ));
+        let text = "its disk is slow, and takes more than 2 s to write the AOF";
+        return Some(LagExplanation::new(LagCause::SlowDisk, text));
     }
-    if !(is_busy || (is_held_up && has_long_calls)) {
+
+    let is_thread_the_cause = is_busy || (is_held_up && has_long_calls);
+    if !is_thread_the_cause {
         return None;
     }
 
     let cause = find_load_cause(context, node)?;
     let time = time?;
     Some(match cause.activity {
-        Activity::Waiting => (LagCause::Busy(cause.situation), cause.text),
+        Activity::Waiting => LagExplanation::new(LagCause::Busy(cause.situation), cause.text),
         Activity::Commands | Activity::Network if is_applying_writes(time, cause.activity) => {
-            (LagCause::ApplyingWrites, format!("it is busy applying the writes, and {}", cause.text))
+            let text = format!("it is busy applying the writes, and {}", cause.text);
+            LagExplanation::new(LagCause::ApplyingWrites, text)
         }
-        _ => (LagCause::Busy(cause.situation), format!("it is busy, and {}", cause.text)),
+        _ => LagExplanation::new(LagCause::Busy(cause.situation), format!("it is busy, and {}", cause.text)),
     })
 }
 
@@ -180,14 +205,20 @@ fn has_time_to_spare(replica: &LaggingReplica<'_>, node: Node<'_>, load: &NodeLo
     load.busy.is_some_and(|busy| busy.share < IDLE) && load.slow_replies.is_none() && fastest < limit
 }
 
-fn explain_link(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<Explanation> {
+fn explain_link(
+    context: &Context<'_>,
+    replica: &LaggingReplica<'_>,
+    node: Node<'_>,
+) -> Option<LagExplanation> {
     let details = &replica.details;
-    let silence = node.member.link()?.last_io_seconds.filter(|seconds| *seconds >= STALLED_SECONDS);
-    if let Some(seconds) = silence.filter(|_| details.has_stopped_receiving) {
+    if let Some(seconds) = node.member.link()?.last_io_seconds
+        && seconds >= STALLED_SECONDS
+        && details.has_stopped_receiving
+    {
         let time = format_seconds(seconds as f64);
         let text =
             format!("the link is stalled, and nothing has arrived for {time} although both nodes reply");
-        return Some((LagCause::LinkStalled, text));
+        return Some(LagExplanation::new(LagCause::LinkStalled, text));
     }
 
     let rates = details.rates.filter(|rates| rates.received > 0.0)?;
@@ -198,17 +229,18 @@ fn explain_link(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
     let carried = format_byte_rate(rates.received);
     if rates.queue_growth() < 0.0 {
         let reason = find_reason_to_catch_up(replica, rates);
-        return Some((
-            LagCause::CatchingUp,
-            format!("it catches up{reason}, as fast as the link carries ({carried})"),
-        ));
+        let text = format!("it catches up{reason}, as fast as the link carries ({carried})");
+        return Some(LagExplanation::new(LagCause::CatchingUp, text));
+    }
+    if is_primary_saturated(context, replica) {
+        return None;
     }
 
     let written = compare_rates(rates.written, details.written_before, format_byte_rate);
     let less = if rates.queue_growth() > 0.0 { "less" } else { "no more" };
     let text =
         format!("the link carries {less} ({carried}) than is written ({written}), and the replica is idle");
-    (!is_primary_saturated(context, replica)).then_some((LagCause::LinkTooSlow, text))
+    Some(LagExplanation::new(LagCause::LinkTooSlow, text))
 }
 
 /// Whether far more is written than before the lag.
@@ -227,7 +259,7 @@ fn find_reason_to_catch_up(replica: &LaggingReplica<'_>, rates: StreamRates) -> 
     }
 }
 
-/// A primary sends to its replicas only between its commands.
+/// Whether the primary may be too busy to send. It sends to its replicas only between its commands.
 fn is_primary_saturated(context: &Context<'_>, replica: &LaggingReplica<'_>) -> bool {
     find_load(context, replica.primary).is_some_and(|load| load.is_saturated)
 }
@@ -240,9 +272,9 @@ fn list_remaining_causes(context: &Context<'_>, replica: &LaggingReplica<'_>, no
     if replica.details.unapplied.is_none() && may_be_paused(node) {
         causes.push("the replica is paused");
     }
-    if !find_load(context, node).is_some_and(|load| has_time_to_spare(replica, node, load))
-        || causes.len() == 1
-    {
+
+    let is_idle = find_load(context, node).is_some_and(|load| has_time_to_spare(replica, node, load));
+    if !is_idle || causes.len() == 1 {
         causes.push("the replica is held up by a disk, a processor, swap or clients");
     }
 

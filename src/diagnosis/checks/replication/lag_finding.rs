@@ -12,7 +12,7 @@ const MAX_FORECAST: f64 = 86_400.0;
 /// Starts a finding. `ending` is the last sentence of its summary.
 pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>, ending: &str) -> Finding {
     let LaggingReplica { member, primary, lag, details, .. } = *replica;
-    let (cause, reason) = explain_lag(context, replica);
+    let LagExplanation { cause, text: reason } = explain_lag(context, replica);
     let closes_in = estimate_link_closure(replica, cause);
 
     let headline = if replica.is_exact() {
@@ -50,12 +50,15 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
     if cause == LagCause::Script {
         finding.caused_by = Some("node_unreachable");
     }
-    let Some(node) = replica.node.filter(|_| matches!(cause, LagCause::Busy(_) | LagCause::ApplyingWrites))
-    else {
-        return finding;
-    };
-    let finding = with_roles_for_load(context, finding, node);
-    with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
+
+    if let Some(node) = replica.node
+        && matches!(cause, LagCause::Busy(_) | LagCause::ApplyingWrites)
+    {
+        finding = with_roles_for_load(context, finding, node);
+        finding = with_load_evidence(context, finding, node);
+        finding = with_slow_clients(context, finding, node, RECENT_ENTRIES);
+    }
+    finding
 }
 
 fn describe_trend(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<String> {
@@ -91,15 +94,15 @@ fn describe_outlook(replica: &LaggingReplica<'_>, cause: LagCause, closes_in: Op
         ..1.0 => "at any moment".to_owned(),
         seconds => format!("in about {}", format_seconds(seconds)),
     };
-    Some(match closes_in == estimate_timeout(replica, cause) {
-        true => format!("The link will time out {when}."),
-        false => format!("The primary will close the link {when}, because of its output buffer limit."),
-    })
+    if closes_in == estimate_timeout(replica, cause) {
+        return Some(format!("The link will time out {when}."));
+    }
+    Some(format!("The primary will close the link {when}, because of its output buffer limit."))
 }
 
 /// Seconds until the link is closed if nothing changes; `None` if it stays up, or if the settings are not known.
 fn estimate_link_closure(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<f64> {
-    let overflow = estimate_overflow(replica).filter(|_| cause != LagCause::PausedForAll);
+    let overflow = if cause == LagCause::PausedForAll { None } else { estimate_overflow(replica) };
     overflow.into_iter().chain(estimate_timeout(replica, cause)).reduce(f64::min)
 }
 
@@ -118,7 +121,7 @@ fn estimate_overflow(replica: &LaggingReplica<'_>) -> Option<f64> {
     let growth = replica.details.rates.map(|rates| rates.queue_growth()).filter(|growth| *growth > 0.0)?;
     let limits = replica.primary.replica_buffer_limits()?;
 
-    // It is negative for a limit that the buffer has passed.
+    // The time is negative for a limit that the buffer has passed.
     let seconds_to = |limit: u64| (limit as f64 - replica.queued_bytes() as f64) / growth;
     let soft = limits.soft.map(|limit| seconds_to(limit) + limits.soft_seconds);
     let seconds = limits.hard.map(seconds_to).into_iter().chain(soft).reduce(f64::min)?;

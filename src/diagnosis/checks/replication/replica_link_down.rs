@@ -121,7 +121,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let headline = format!("Replication link down{duration}: replica {node} has no link to {primary_label}.");
     let details = describe_sync(node, link);
 
-    let (keys, primary_keys) = (node.member.keys(), primary.and_then(Member::keys));
+    let keys = node.member.keys();
+    let primary_keys = primary.and_then(Member::keys);
     let mut finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(link.down_seconds.unwrap_or(0) as f64)

@@ -38,7 +38,7 @@ pub(in crate::checks) fn enlarge_buffers_for_sync<'a>(
 
     // Redis 6.2 keeps what a replica has not received yet in addition to the backlog.
     let buffer = (backlog + backlog / 2).max(during_sync.min(u64::MAX / 4) * 2).next_multiple_of(MIB);
-    if !nodes.iter().all(|node| context.free_memory(node.member) > Some(buffer)) {
+    if !nodes.iter().all(|node| context.free_memory(node.member).is_some_and(|free| free > buffer)) {
         return Vec::new();
     }
 

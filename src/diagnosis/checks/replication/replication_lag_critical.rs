@@ -58,24 +58,41 @@ fn evaluate_replica(
     }
 }
 
+/// A buffer of the primary, and the lag from which it is in danger. Both are in bytes.
+#[derive(Clone, Copy)]
+struct BufferShare {
+    size: u64,
+    limit: u64,
+}
+
+impl BufferShare {
+    fn new(size: u64, ratio: f64) -> Self {
+        Self { size, limit: (size as f64 * ratio) as u64 }
+    }
+}
+
 fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
-    let (LaggingReplica { primary, lag, .. }, limits) = (*replica, context.limits);
+    let LaggingReplica { primary, lag, .. } = *replica;
+    let limits = context.limits;
     let backlog = primary.unsigned("repl_backlog_size");
-    let backlog = backlog.map(|size| (size, (size as f64 * limits.replication_lag_backlog_ratio) as u64));
+    let backlog = backlog.map(|size| BufferShare::new(size, limits.replication_lag_backlog_ratio));
     let buffer = primary.replica_buffer_limit();
-    let buffer = buffer.map(|size| (size, (size as f64 * limits.replication_lag_output_buffer_ratio) as u64));
+    let buffer = buffer.map(|size| BufferShare::new(size, limits.replication_lag_output_buffer_ratio));
     let absolute = limits.replication_lag_critical_bytes;
     let written_per_second = context.history.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
 
-    let mut exceeded = Vec::from_iter((lag.bytes > absolute).then(|| (absolute, format_bytes(absolute))));
+    let mut exceeded = Vec::new();
+    if lag.bytes > absolute {
+        exceeded.push((absolute, format_bytes(absolute)));
+    }
     // The lag of a frozen replica is an upper bound, which is too vague for a share of a small buffer.
     if replica.is_exact() && lag.bytes as f64 >= written_per_second {
         for (name, share) in [("backlog", backlog), ("output buffer", buffer)] {
-            let Some((size, limit)) = share.filter(|(_, limit)| lag.bytes > *limit) else { continue };
-            exceeded.push((
-                limit,
-                format!("{}, because the {name} has {}", format_bytes(limit), format_bytes(size)),
-            ));
+            let Some(BufferShare { size, limit }) = share else { continue };
+            if lag.bytes > limit {
+                let text = format!("{}, because the {name} has {}", format_bytes(limit), format_bytes(size));
+                exceeded.push((limit, text));
+            }
         }
     }
 
@@ -84,10 +101,10 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
     let finding = start_finding(context, replica, &ending)
         .with_evidence("behind", Seconds(lag.seconds))
         .with_evidence("limit", Bytes(absolute))
-        .with_optional_evidence("backlog_size", backlog.map(|(size, _)| Bytes(size)))
-        .with_optional_evidence("backlog_limit", backlog.map(|(_, limit)| Bytes(limit)))
-        .with_optional_evidence("output_buffer", buffer.map(|(size, _)| Bytes(size)))
-        .with_optional_evidence("output_buffer_limit", buffer.map(|(_, limit)| Bytes(limit)))
+        .with_optional_evidence("backlog_size", backlog.map(|it| Bytes(it.size)))
+        .with_optional_evidence("backlog_limit", backlog.map(|it| Bytes(it.limit)))
+        .with_optional_evidence("output_buffer", buffer.map(|it| Bytes(it.size)))
+        .with_optional_evidence("output_buffer_limit", buffer.map(|it| Bytes(it.limit)))
         .with_evidence("primary", &primary.member.label);
     Some(with_larger_buffers(context, replica, finding))
 }

@@ -87,7 +87,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     restarts.retain(|restart| context.view.polled_at.seconds_since(restart.seen_at) < window);
     let is_by_restarts = cut_off == 0 && count_syncs_by_restarts(context, &restarts) * 2 > all;
     let restarts = Restarts::new(restarts);
-    if let Some(restarts) = restarts.as_ref().filter(|_| is_by_restarts) {
+    if is_by_restarts && let Some(restarts) = &restarts {
         let finding = finding.with_optional_evidence("primary", primary.map(|node| &node.member.label));
         return Some(restarts.explain(context, finding));
     }

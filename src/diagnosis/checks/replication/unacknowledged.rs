@@ -8,6 +8,9 @@ use rce_cluster::model::node_snapshot::command_counts::CallField;
 /// Bytes of the ping that a primary adds to its replication stream.
 const PING_BYTES: f64 = 14.0;
 
+/// The default of `repl-ping-replica-period`.
+const DEFAULT_PING_SECONDS: u64 = 10;
+
 fn count_calls(primary: &Member, command: &str, field: CallField) -> u64 {
     let counts =
         primary.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref()?.find(command));
@@ -16,20 +19,23 @@ fn count_calls(primary: &Member, command: &str, field: CallField) -> u64 {
 
 /// The cause as part of a sentence. `None` if the primary has served only `PSYNC`, so that the acknowledgements are lost on the way.
 fn describe_fallback(primary: &Member) -> Option<&'static str> {
-    match count_calls(primary, "sync", CallField::Calls) {
-        0 if count_calls(primary, "psync", CallField::Calls) > 0 => None,
-        1.. if count_calls(primary, "psync", CallField::Rejected) > 0 => {
-            Some("PSYNC was refused, so it uses SYNC")
-        }
-        _ => Some("it probably uses SYNC, because PSYNC was refused"),
+    let has_served_sync = count_calls(primary, "sync", CallField::Calls) > 0;
+    if !has_served_sync && count_calls(primary, "psync", CallField::Calls) > 0 {
+        return None;
     }
+    if has_served_sync && count_calls(primary, "psync", CallField::Rejected) > 0 {
+        return Some("PSYNC was refused, so it uses SYNC");
+    }
+    Some("it probably uses SYNC, because PSYNC was refused")
 }
 
-/// A finding whose summary has the cause between these two parts. `situation` is that of a replica which uses `SYNC`.
+/// Builds a finding whose summary has the `state` of the replica, the cause, and the `ending`. `situation` applies if the replica uses
+/// `SYNC`.
 fn build_finding(
     replica: &Member,
     primary: &Member,
-    [state, ending]: [&str; 2],
+    state: &str,
+    ending: &str,
     situation: &'static str,
 ) -> Finding {
     let fallback = describe_fallback(primary);
@@ -43,19 +49,29 @@ fn build_finding(
 
 /// The finding for a replica that receives writes and acknowledges none.
 pub(super) fn find_sync_fallback(context: &Context<'_>, replica: &Member) -> Option<Finding> {
-    let primary =
-        context.view.primary_of(replica).filter(|_| has_fallen_back_to_sync(context.view, replica))?;
+    let primary = context.view.primary_of(replica)?;
+    if !has_fallen_back_to_sync(context.view, replica) {
+        return None;
+    }
+
     let state = format!("receives writes from {primary} and acknowledges none");
     let ending = "Its lag is not known, and a handover to it fails. If the link breaks, the replica needs a full sync.";
-    Some(build_finding(replica, primary, [&state, ending], "psync_refused").with_fluctuation(Gauge))
+    Some(build_finding(replica, primary, &state, ending, "psync_refused").with_fluctuation(Gauge))
 }
 
 /// The result for a replica that has received nothing for longer than the limit; `None` for any other replica.
 pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) -> Option<CheckState> {
-    let primary =
-        context.replying_node(replica.primary?).filter(|_| context.view.has_never_acknowledged(replica))?;
+    let primary = context.replying_node(replica.primary?)?;
+    if !context.view.has_never_acknowledged(replica) {
+        return None;
+    }
+
     let limit = context.limits.replication_lag_seconds;
-    let silence = Some(replica.link()?.last_io_seconds? as f64).filter(|seconds| *seconds >= limit)?;
+    let silence = replica.link()?.last_io_seconds? as f64;
+    if silence < limit {
+        return None;
+    }
+
     let Some(rate) = context.history.write_rates.get(primary.index).copied().flatten() else {
         return Some(Unknown(format!(
             "{replica} receives nothing, and it is not known yet whether {primary} runs writes"
@@ -63,19 +79,15 @@ pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) ->
     };
 
     let ping_period =
-        primary.snapshot.unsigned_setting("repl-ping-replica-period").unwrap_or(10).max(1) as f64;
+        primary.snapshot.unsigned_setting("repl-ping-replica-period").unwrap_or(DEFAULT_PING_SECONDS).max(1)
+            as f64;
     if rate <= 2.0 * PING_BYTES / ping_period {
         return Some(Clear);
     }
 
     let state = format!("has received no write from {primary} for {}", format_seconds(silence));
-    let finding = build_finding(
-        replica,
-        primary.member,
-        [&state, "Its link is up, but a failover would lose these writes."],
-        "stream_has_not_begun",
-    );
-    let finding = finding
+    let ending = "Its link is up, but a failover would lose these writes.";
+    let finding = build_finding(replica, primary.member, &state, ending, "stream_has_not_begun")
         .with_magnitude(rate * silence)
         .with_evidence("behind", Seconds(silence))
         .with_evidence("behind_limit", Seconds(limit));
@@ -86,18 +98,23 @@ pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) ->
 /// acknowledgement. Tools that read the stream have no port either, so a replica must be missing among the others.
 pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> Option<Finding> {
     let view = context.view;
-    let primary = view
-        .primary_of(replica)
-        .filter(|_| replica.is_link_up() && view.connection_at_primary(replica).is_none())?;
+    let primary = view.primary_of(replica)?;
+    if !replica.is_link_up() || view.connection_at_primary(replica).is_some() {
+        return None;
+    }
 
     let lines = &primary.replication()?.replicas;
     let unnamed = lines
         .iter()
         .filter(|line| line.port == 0 && line.state == "online" && line.acked_offset == 0)
         .count();
-    if unnamed == 0
-        || lines.len() - unnamed >= view.followers(primary.id).filter(|it| it.is_link_up()).count()
-    {
+    if unnamed == 0 {
+        return None;
+    }
+
+    let named = lines.len() - unnamed;
+    let linked_replicas = view.followers(primary.id).filter(|it| it.is_link_up()).count();
+    if named >= linked_replicas {
         return None;
     }
 
@@ -109,8 +126,9 @@ pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> 
 
     let finding = Finding::new(Subject::node(replica), headline)
         .with_details(details)
-        .with_evidence("primary", &primary.label);
-    Some(
-        finding.with_nodes(role::PRIMARY, [primary]).with_fluctuation(Gauge).in_situation("replconf_refused"),
-    )
+        .with_evidence("primary", &primary.label)
+        .with_nodes(role::PRIMARY, [primary])
+        .with_fluctuation(Gauge)
+        .in_situation("replconf_refused");
+    Some(finding)
 }

@@ -11,24 +11,41 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds for which the recent rates must show refusals. A single one stays in them for 15 to 20 seconds.
 const MIN_SECONDS: f64 = 24.0;
 
-/// The most frequent code of such refusals, its rate, and since when the node refuses. Other checks report a shard without a
-/// working primary.
-fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<(&'static str, f64, MonotonicTime)> {
+/// The requests that a node keeps refusing because of its state.
+struct LastingRefusals {
+    /// The most frequent error code.
+    code: &'static str,
+    /// Refusals with this code per second.
+    rate: f64,
+    /// When the first refusals with any code began.
+    since: MonotonicTime,
+}
+
+/// Finds the refusals of a node that send no page. Other checks report a shard without a working primary.
+fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<LastingRefusals> {
     let view = context.view;
     let requests = find_requests(context, node)?;
     let refusals = requests.refusing_since.iter();
     let unpaged =
         refusals.filter(|(code, _)| list_paged_refusals(context, node).all(|(paged, _)| paged != *code));
-    let (&(code, _), since) = unpaged.clone().next().zip(unpaged.map(|(_, since)| *since).min())?;
+    let &(code, _) = unpaged.clone().next()?;
+    let since = unpaged.map(|(_, since)| *since).min()?;
     let rate = requests.recent.as_ref()?.failed_with(code);
 
     let owner = view.primary_of(node.member).unwrap_or(node.member);
+    if !owner.owns_slots() || view.find_signs(owner).is_uncovered {
+        return None;
+    }
+
     // After an outage, the rates still have its refusals for a moment.
     let has_ended = match code {
         "CLUSTERDOWN" => !view.find_signs(node.member).is_refusing,
         _ => node.member.is_primary() && code != "BUSY",
     };
-    (owner.owns_slots() && !view.find_signs(owner).is_uncovered && !has_ended).then_some((code, rate, since))
+    if has_ended {
+        return None;
+    }
+    Some(LastingRefusals { code, rate, since })
 }
 
 /// Why the check cannot be clear: a node has refused requests since the exporter first measured them.
@@ -41,7 +58,7 @@ pub(super) fn find_refusals_of_unknown_age(context: &Context<'_>) -> Option<Stri
 }
 
 pub(super) fn find_lasting_refusals(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
-    let (code, rate, since) = find_refusals(context, node)?;
+    let LastingRefusals { code, rate, since } = find_refusals(context, node)?;
     if context.view.polled_at.seconds_since(since) < MIN_SECONDS {
         return None;
     }

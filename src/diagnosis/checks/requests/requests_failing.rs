@@ -55,13 +55,19 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
+    if state != Clear {
+        return state;
+    }
+
     let other = find_ignored_redirects(context, node).or_else(|| find_lasting_refusals(context, node));
-    if let Some(finding) = other.filter(|_| state == Clear) {
+    if let Some(finding) = other {
         return finding.into();
     }
-    let minimum =
-        context.expect.requests_per_second_per_shard.filter(|_| state == Clear && node.member.owns_slots());
-    let Some(minimum) = minimum else { return state };
+
+    let Some(minimum) = context.expect.requests_per_second_per_shard else { return Clear };
+    if !node.member.owns_slots() {
+        return Clear;
+    }
 
     let nodes = context.nodes_of_shard(node.member);
     let successful = nodes

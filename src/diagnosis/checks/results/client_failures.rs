@@ -133,9 +133,10 @@ fn add_replica(
     }
 
     let lost = assume(all, before, 0.0);
-    match is_primary_down {
-        true => all.down.add_rate(lost),
-        false => all.silent.add_rate(lost),
+    if is_primary_down {
+        all.down.add_rate(lost);
+    } else {
+        all.silent.add_rate(lost);
     }
 }
 
@@ -146,8 +147,13 @@ fn assume(all: &mut ClientFailures, before: Option<RateBeforeFault>, successful:
     };
     all.assumed += likely;
     all.has_scripts |= likely > 0.0 && request_share < MIN_REQUEST_SHARE;
-    let [low, likely, high] = [low, likely, high].map(|rate| (rate - successful).max(0.0));
-    Limited { least: low * request_share, likely: likely * (1.0 + request_share) / 2.0, most: high }
+
+    let missing = |rate: f64| (rate - successful).max(0.0);
+    Limited {
+        least: missing(low) * request_share,
+        likely: missing(likely) * (1.0 + request_share) / 2.0,
+        most: missing(high),
+    }
 }
 
 fn measure_successful(node: &ServingNode<'_>) -> f64 {
@@ -163,7 +169,8 @@ fn add_replying_owner(
     owner: &ServingNode<'_>,
     is_any_stuck: bool,
 ) {
-    let (ServingNode { member, requests, signs, service }, pauses) = (owner, &context.history.write_pauses);
+    let ServingNode { member, requests, signs, service } = owner;
+    let pauses = &context.history.write_pauses;
     all.successful += measure_successful(owner);
 
     let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
@@ -251,7 +258,7 @@ fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serving
         all.is_confirmed |= stalled.silent_since.is_some() || !stalled.long.is_empty();
 
         let Some(owner) = owners.iter().find(|owner| owner.member.slots == stalled.slots) else { continue };
-        let before = find_rate_before_fault(context, owner.requests).filter(|_| seconds > 0.0);
+        let before = if seconds > 0.0 { find_rate_before_fault(context, owner.requests) } else { None };
         if stalled.long.is_empty() {
             // Only the timeout of a client decides whether a short stall makes its request fail.
             all.failed.margin += before.map_or(0.0, |before| before.high * seconds);

@@ -79,9 +79,12 @@ fn impact_with_failed_requests(
     for replica in replicas {
         let is_served =
             context.view.primary_of(replica.member).is_some_and(|it| it.slots.is_disjoint(failing));
-        let Some(rates) = replica.requests.recent.as_ref().filter(|_| is_served) else { continue };
-        let own = replica.requests.measure_counted_failures(rates);
-        (wanted, failed) = (wanted + own + rates.successful, failed + own);
+        if is_served && let Some(rates) = &replica.requests.recent {
+            let own = replica.requests.measure_counted_failures(rates);
+            wanted += own;
+            wanted += rates.successful;
+            failed += own;
+        }
     }
 
     if let Some(commands) = &mut impact.commands {
@@ -116,11 +119,15 @@ fn measure_failed_requests(
         return (requests.stop.is_none() || counted > 0.0).then_some(counted);
     }
 
-    match before.filter(|_| loses_requests || is_locked_out) {
-        Some(before) => Some(counted.max(before - rates.successful)),
-        None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
-        None => (counted > 0.0).then_some(counted),
+    if let Some(before) = before
+        && (loses_requests || is_locked_out)
+    {
+        return Some(counted.max(before - rates.successful));
     }
+    if requests.is_locked_out() {
+        return Some(counted + rates.wrong_logins);
+    }
+    (counted > 0.0).then_some(counted)
 }
 
 /// Share of the requests whose fate may be unknown, while the failed share of the others is stated.

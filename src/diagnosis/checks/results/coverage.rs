@@ -18,7 +18,9 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
         owners.retain(|it| it.signs.is_silent && it.service != Service::Down);
         let unproven = SlotSet::union_of(owners.iter().map(|owner| &owner.member.slots));
         let [_unassigned, with_owner @ ..] = &mut uncovered;
-        with_owner.iter_mut().for_each(|(_, slots)| *slots = slots.difference(&unproven));
+        for (_, slots) in with_owner {
+            *slots = slots.difference(&unproven);
+        }
     }
 
     let has_any = uncovered.iter().any(|(_, slots)| !slots.is_empty());

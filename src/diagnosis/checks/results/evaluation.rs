@@ -75,9 +75,10 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     };
 
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
-    let state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
-    let is_in_doubt = check.inputs.needs_two_polls && state == CheckState::Clear;
-    let state = state.or_unknown(is_in_doubt.then(|| find_unconfirmed_problem(check, context)).flatten());
+    let mut state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
+    if check.inputs.needs_two_polls && state == CheckState::Clear {
+        state = state.or_unknown(find_unconfirmed_problem(check, context));
+    }
 
     match state {
         CheckState::Unknown(_) => {

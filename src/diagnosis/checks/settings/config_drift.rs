@@ -116,7 +116,9 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
     }
 
     let mut findings = find_replicas_with_fewer_databases(context);
-    findings.extend((!drifted.is_empty()).then(|| build_finding(context, &drifted, &changes)));
+    if !drifted.is_empty() {
+        findings.push(build_finding(context, &drifted, &changes));
+    }
     CheckState::from_findings(findings)
 }
 

@@ -86,9 +86,16 @@ fn is_on(context: &Context<'_>, setting: &str) -> bool {
 
 /// Why the check cannot be clear. The size of the replication buffers is compared with the rate of writes.
 fn find_unknown(context: &Context<'_>) -> Option<String> {
+    if let Some(reason) = find_disabled_config(context) {
+        return Some(reason);
+    }
+
     let has_settings = context.view.snapshots().any(|snapshot| snapshot.settings.is_ok());
     let needs_rates = has_settings && (is_on(context, BACKLOG_SIZE) || is_on(context, OUTPUT_BUFFER_LIMIT));
-    find_disabled_config(context).or(find_missing_rates(context).filter(|_| needs_rates).map(str::to_owned))
+    if !needs_rates {
+        return None;
+    }
+    find_missing_rates(context).map(str::to_owned)
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -48,7 +48,9 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
             if is_needed || holders.is_some() {
                 found.explained.insert((id, row.setting));
             }
-            holders.filter(|_| !is_needed).into_iter().for_each(|holders| holders.push((node.member, usual)));
+            if !is_needed && let Some(holders) = holders {
+                holders.push((node.member, usual));
+            }
         }
 
         found.findings.extend(build_left_over(row, &seen));

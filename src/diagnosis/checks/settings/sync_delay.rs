@@ -32,13 +32,16 @@ pub(super) fn find_held_syncs(context: &Context<'_>) -> Vec<Finding> {
 
 /// Whether a node may lose keys in a full sync from the `holding` one. Without shard ids, the shard of a replaced primary is unknown.
 fn may_wait_for(context: &Context<'_>, node: &Member, holding: &Member) -> bool {
-    let is_same_shard = node.shard == holding.shard;
-    match node.is_primary() {
-        _ if node.id == holding.id => false,
-        true if node.owns_slots() => {
-            !node.slots.is_disjoint(&holding.slots) || (is_same_shard && context.view.is_flagged(node))
-        }
-        true => !node.is_up(),
-        false => is_same_shard && !node.is_link_up(),
+    if node.id == holding.id {
+        return false;
     }
+
+    let is_same_shard = node.shard == holding.shard;
+    if !node.is_primary() {
+        return is_same_shard && !node.is_link_up();
+    }
+    if !node.owns_slots() {
+        return !node.is_up();
+    }
+    !node.slots.is_disjoint(&holding.slots) || (is_same_shard && context.view.is_flagged(node))
 }

@@ -37,7 +37,7 @@ pub(super) fn with_steps_for_cause(
             with_changes(finding, &change_on_all(&lowered, "maxmemory", earlier))
                 .in_situation("maxmemory_fell")
         }
-        _ if node.used_memory_share() >= Some(FULL_SHARE) => {
+        _ if node.used_memory_share().is_some_and(|share| share >= FULL_SHARE) => {
             with_steps_for_full_memory(context, finding, node)
         }
         _ => finding
@@ -50,7 +50,7 @@ pub(super) fn with_steps_for_cause(
 fn has_room_for(context: &Context<'_>, node: Node<'_>, maxmemory: u64) -> bool {
     let growth = maxmemory.saturating_sub(node.maxmemory().unwrap_or(u64::MAX));
     let nodes = context.nodes_of_shard(node.member);
-    growth > 0 && nodes.iter().all(|node| context.free_memory(node.member) >= Some(growth))
+    growth > 0 && nodes.iter().all(|node| context.free_memory(node.member).is_some_and(|free| free >= growth))
 }
 
 /// Limits the buffers of clients on the nodes of a shard that have the setting, and no lower limit.

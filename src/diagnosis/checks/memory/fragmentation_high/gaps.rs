@@ -10,10 +10,14 @@ use rce_trackers::memory::{Defragmentation, DefragmentationWork};
 const PAUSED_SHARE: f64 = 0.75;
 /// Active defragmentation has no effect if it leaves so many objects in place for each one that it moves.
 const MISSES_PER_HIT: u64 = 100;
-/// It is too slow if it needs longer than this for half of the gaps, in seconds.
+/// Active defragmentation is too slow if it needs more seconds than this to close half of the gaps.
 const MAX_HALVING_SECONDS: f64 = 3600.0;
-/// The percentage of the CPU time to which the steps raise it: the default of `active-defrag-cycle-max`.
+/// The percentage of the CPU time that the steps give to slow defragmentation: the default of `active-defrag-cycle-max`.
 const FULL_EFFORT: u64 = 25;
+/// The defaults of `active-defrag-threshold-lower` and `active-defrag-ignore-bytes`.
+const DEFAULT_THRESHOLD_PERCENT: u64 = 10;
+const DEFAULT_IGNORED_BYTES: u64 = 100 << 20;
+
 const MIN_EFFORT: &str = "active-defrag-cycle-min";
 
 const HELPS: &str = "between objects: active defragmentation helps";
@@ -28,7 +32,7 @@ pub(super) fn is_paused(context: &Context<'_>, node: Node<'_>) -> bool {
     find_history(context, node).paused_share >= PAUSED_SHARE
 }
 
-/// The cause for so many bytes of gaps.
+/// Explains why a node still has `bytes` of gaps between its objects.
 pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64) -> Cause<'a> {
     let gaps = format!("{} of gaps between objects", format_bytes(bytes));
     if let Some(why) = describe_unfit_allocator(node) {
@@ -38,8 +42,12 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
 
     let history = find_history(context, node);
     let setting = node.setting("activedefrag");
+    let is_enabled = setting == Some("yes");
     let is_running = node.amount("active_defrag_running") > 0;
-    if !is_running && let Some(cause) = explain_thresholds(node, &gaps).filter(|_| setting == Some("yes")) {
+    if is_enabled
+        && !is_running
+        && let Some(cause) = explain_thresholds(node, &gaps)
+    {
         return cause;
     }
 
@@ -53,7 +61,7 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
         return Cause::new("defragmentation_is_paused", text, remedy);
     }
 
-    if is_running || history.is_active || (setting == Some("yes") && has_never_had_effect(node, history)) {
+    if is_running || history.is_active || (is_enabled && has_never_had_effect(node, history)) {
         return explain_work(node, history, bytes, &gaps);
     }
 
@@ -74,8 +82,10 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
     }
 }
 
-/// Only the jemalloc that comes with the server can move objects. Valkey reports no gaps with that of the system. Redis reports them
-/// with both, so there only the attempt to turn defragmentation on shows the difference.
+/// Explains why the allocator of a node cannot defragment; `None` if it may be able to.
+///
+/// Only the jemalloc that comes with the server can move objects. With the jemalloc of the system, Valkey reports no gaps. Redis
+/// reports gaps with both, so only the attempt to turn defragmentation on shows the difference.
 fn describe_unfit_allocator(node: Node<'_>) -> Option<&'static str> {
     match node.text("mem_allocator") {
         Some("libc") => Some("a build with the allocator of libc cannot defragment"),
@@ -85,24 +95,46 @@ fn describe_unfit_allocator(node: Node<'_>) -> Option<&'static str> {
     }
 }
 
+/// A setting below whose value active defragmentation does not run.
+struct DefragmentationThreshold {
+    setting: &'static str,
+    /// The gaps of the node, in the unit of the setting.
+    waste: u64,
+    default: u64,
+    format: fn(u64) -> String,
+}
+
 /// Names the thresholds that the gaps do not reach. The steps lower them to their defaults, or to about a tenth of the gaps if that
 /// is less, because defragmentation stops at these thresholds, too.
 fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
     let bytes = node.amount("allocator_frag_bytes");
     let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
-    let format_percentage: fn(u64) -> String = |percent| format!("{percent} %");
+    let thresholds = [
+        DefragmentationThreshold {
+            setting: "active-defrag-threshold-lower",
+            waste: percent,
+            default: DEFAULT_THRESHOLD_PERCENT,
+            format: |percent| format!("{percent} %"),
+        },
+        DefragmentationThreshold {
+            setting: "active-defrag-ignore-bytes",
+            waste: bytes,
+            default: DEFAULT_IGNORED_BYTES,
+            format: format_bytes,
+        },
+    ];
 
     let mut names = Vec::new();
     let mut changes = Vec::new();
-    for (setting, waste, default, format) in [
-        ("active-defrag-threshold-lower", percent, 10, format_percentage),
-        ("active-defrag-ignore-bytes", bytes, 100 << 20, format_bytes),
-    ] {
+    for DefragmentationThreshold { setting, waste, default, format } in thresholds {
         if let Some(threshold) = node.snapshot.unsigned_setting(setting).filter(|value| *value > waste) {
             names.push(format!("{setting} ({})", format(threshold)));
             let lowered = (waste / 10).min(default).next_power_of_two().min(default);
             changes.extend(change_on_all(&[node], setting, lowered));
         }
+    }
+    if names.is_empty() {
+        return None;
     }
 
     let names = names.join(" and ");
@@ -110,10 +142,10 @@ fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
     let remedy = "between objects: active defragmentation is on, but does not run below its threshold";
     let mut cause = Cause::new("gaps_between_objects", text, remedy);
     cause.changes = changes;
-    (!names.is_empty()).then_some(cause)
+    Some(cause)
 }
 
-/// The cause on a node whose active defragmentation works.
+/// Explains the gaps of a node whose active defragmentation runs: it has no effect, is closing them, or is too slow.
 fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: &str) -> Cause<'a> {
     let is_slow =
         |work: &DefragmentationWork| work.closed / work.seconds * MAX_HALVING_SECONDS < bytes as f64 / 2.0;
@@ -146,8 +178,10 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
         format_seconds(work.seconds)
     );
     let remedy = "between objects: active defragmentation is too slow";
-    let least = node.snapshot.unsigned_setting(MIN_EFFORT);
-    if effort >= Some(FULL_EFFORT) || least.is_none_or(|percent| percent >= FULL_EFFORT) {
+    let has_full_effort = effort.is_some_and(|percent| percent >= FULL_EFFORT);
+    let can_raise_effort =
+        node.snapshot.unsigned_setting(MIN_EFFORT).is_some_and(|percent| percent < FULL_EFFORT);
+    if has_full_effort || !can_raise_effort {
         return Cause::new("gaps_between_objects", text, remedy).with_role(role::RUNNING);
     }
 

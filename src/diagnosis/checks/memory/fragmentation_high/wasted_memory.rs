@@ -25,6 +25,7 @@ pub(super) struct WastedMemory {
 }
 
 impl WastedMemory {
+    /// Splits the `total` of wasted bytes by the fields of `INFO memory`.
     /// `scripts` are the bytes beyond the used memory that belong to scripts. `total` does not contain them.
     pub(super) fn from_info(node: Node<'_>, total: u64, scripts: u64) -> Self {
         let allocated = node.amount("allocator_allocated");
@@ -53,7 +54,7 @@ impl WastedMemory {
         self.measure_largest() as f64 >= self.total as f64 * MIN_SHARE
     }
 
-    /// Whether most of it is in gaps between objects.
+    /// Whether gaps between objects are the largest part of the wasted memory.
     pub(super) fn is_in_gaps(&self) -> bool {
         self.is_located() && self.between_objects == self.measure_largest()
     }
@@ -79,38 +80,34 @@ impl WastedMemory {
     /// How the memory came to be wasted, as words that follow the ratio; empty if the server does not show it.
     pub(super) fn describe_origin(&self, node: Node<'_>) -> String {
         let is_in_allocator = self.is_in_gaps() || self.measure_foreign() < self.measure_largest();
-        let Some(peak) = node.unsigned("used_memory_peak").filter(|_| is_in_allocator || !self.is_located())
-        else {
+        if self.is_located() && !is_in_allocator {
             return String::new();
-        };
-
-        if peak.saturating_sub(node.amount("used_memory")) >= self.total / 2 {
-            format!(
-                " after its used memory fell from a peak of {}{}",
-                format_bytes(peak),
-                describe_removal(node, peak)
-            )
-        } else if self.is_in_gaps() {
-            " after values were replaced by values of other sizes".to_owned()
-        } else {
-            String::new()
         }
+        let Some(peak) = node.unsigned("used_memory_peak") else { return String::new() };
+
+        let freed = peak.saturating_sub(node.amount("used_memory"));
+        if freed >= self.total / 2 {
+            let removal = describe_removal(node, peak);
+            return format!(" after its used memory fell from a peak of {}{removal}", format_bytes(peak));
+        }
+        if self.is_in_gaps() {
+            return " after values were replaced by values of other sizes".to_owned();
+        }
+        String::new()
     }
 
     fn explain_foreign_memory<'a>(&self, context: &Context<'_>, node: Node<'_>) -> Cause<'a> {
         let bytes = format_bytes(self.measure_foreign());
-        let (text, role) = if self.outside_allocator >= self.not_counted {
+        let remedy = "outside the allocator: fail over, then restart it";
+        if self.outside_allocator >= self.not_counted {
             let users = list_outside_users(context, node);
-            (
-                format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them"),
-                role::OUTSIDE,
-            )
-        } else {
-            let users = "scripts, modules or TLS";
-            (format!("{users} have allocated {bytes} that the server does not count"), role::UNCOUNTED)
-        };
+            let text =
+                format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them");
+            return Cause::new("needs_restart", text, remedy).with_role(role::OUTSIDE);
+        }
 
-        Cause::new("needs_restart", text, "outside the allocator: fail over, then restart it").with_role(role)
+        let text = format!("scripts, modules or TLS have allocated {bytes} that the server does not count");
+        Cause::new("needs_restart", text, remedy).with_role(role::UNCOUNTED)
     }
 }
 
@@ -136,12 +133,15 @@ fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
 fn describe_removal(node: Node<'_>, peak: u64) -> String {
     let used = node.amount("used_memory").max(1) as f64;
     let missing = node.member.keys().unwrap_or(0) as f64 * (peak as f64 / used - 1.0);
-    let (count, how) =
-        (node.amount("expired_keys"), "expired").max((node.amount("evicted_keys"), "were evicted"));
-    match count > 0 && count as f64 >= missing / 2.0 {
-        true => format!(", probably because keys {how}"),
-        false => String::new(),
+    let expired = node.amount("expired_keys");
+    let evicted = node.amount("evicted_keys");
+    let removed = expired.max(evicted);
+    if removed == 0 || (removed as f64) < missing / 2.0 {
+        return String::new();
     }
+
+    let how = if expired > evicted { "expired" } else { "were evicted" };
+    format!(", probably because keys {how}")
 }
 
 fn explain_free_pages(node: Node<'_>, bytes: u64) -> Cause<'_> {

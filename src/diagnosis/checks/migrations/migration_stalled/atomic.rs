@@ -11,7 +11,7 @@
 //! Redis has no such time: there, and while the source does not reply, a migration is silent while the target receives
 //! nothing or does not reply.
 
-use super::{SourceAndTarget, StalledSlots, find_owner, find_present_primary};
+use super::{MigrationEnds, StalledSlots, find_owner, find_present_primary};
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::find_denied_user;
@@ -56,7 +56,8 @@ fn created_at(entries: &[LogEntry<'_>]) -> Option<WallTime> {
 fn replaces(other: &[LogEntry<'_>], failed: &[LogEntry<'_>], stalled: &StalledSlots) -> bool {
     let is_later = created_at(other) > created_at(failed);
     other.iter().any(|(_, entry)| {
-        let sends = entry.side == MigrationSide::Source && entry.is_open() && entry.source == stalled.ends.0;
+        let sends =
+            entry.side == MigrationSide::Source && entry.is_open() && entry.source == stalled.ends.source;
         sends || (is_later && stalled.slots.difference(&entry.slots).is_empty())
     })
 }
@@ -69,14 +70,19 @@ fn evaluate_migration(context: &Context<'_>, entries: &[LogEntry<'_>]) -> Option
     }
 
     let source = entries.iter().find_map(|(_, entry)| entry.source);
-    let ends = (source, entries.iter().find_map(|(_, entry)| entry.target));
+    let target = entries.iter().find_map(|(_, entry)| entry.target);
+    let ends = MigrationEnds { source, target };
     let at_source = entries.iter().copied().find(|(_, entry)| entry.side == MigrationSide::Source);
     let at_target = entries.iter().copied().find(|(_, entry)| entry.side == MigrationSide::Target);
     let (member, entry) = at_target.or(at_source)?;
 
     if entry.status != MigrationStatus::Failed {
         let is_source_up = source.and_then(|id| context.view.member(id)).is_some_and(Member::is_up);
-        let description = describe_silence(context, at_source.or(at_target.filter(|_| !is_source_up))?)?;
+        if is_source_up && at_source.is_none() {
+            return None;
+        }
+
+        let description = describe_silence(context, at_source.or(at_target)?)?;
         return Some(StalledSlots::new(ends, "silent", entry.slots.clone(), description));
     }
 
@@ -84,29 +90,43 @@ fn evaluate_migration(context: &Context<'_>, entries: &[LogEntry<'_>]) -> Option
     let other = first.node_of(first.side.other()).and_then(|id| context.view.member(id)?.snapshot.as_ref());
     let has_lost_log = other.is_some_and(|snapshot| snapshot.migration_log.is_ok());
     let is_explained = known_status.is_some() || entries.iter().any(|(_, entry)| entry.knows_outcome);
-    evaluate_failure(context, ends, (member, entry)).filter(|_| is_explained || !has_lost_log)
+    if has_lost_log && !is_explained {
+        return None;
+    }
+
+    evaluate_failure(context, ends, (member, entry))
 }
 
-fn evaluate_failure(context: &Context<'_>, ends: SourceAndTarget, log: LogEntry<'_>) -> Option<StalledSlots> {
+/// Whether the slots of a migration no longer belong to the shard of its source.
+fn have_slots_left_source(view: &ClusterView, ends: MigrationEnds, slots: &SlotSet) -> bool {
+    let Some(source) = ends.source.and_then(|id| view.member(id)) else { return false };
+    let mut owners = view.members.iter().filter(|owner| !owner.slots.is_disjoint(slots));
+    if source.is_up() || source.owns_slots() {
+        return !owners.any(|owner| owner.shard == source.shard);
+    }
+
+    // Without an earlier poll, nothing shows which shard a dead source was in before its failover.
+    let Some(target) = ends.target.and_then(|id| view.member(id)) else { return false };
+    owners.any(|owner| owner.shard == target.shard)
+}
+
+fn evaluate_failure(context: &Context<'_>, ends: MigrationEnds, log: LogEntry<'_>) -> Option<StalledSlots> {
     let (member, entry) = log;
-    let mut owners = context.view.members.iter().filter(|owner| !owner.slots.is_disjoint(&entry.slots));
-    let [source, target] = [ends.0, ends.1].map(|end| context.view.member(end?));
-    let has_left_source = match source {
-        // Without an earlier poll, nothing shows which shard a dead source was in before its failover.
-        Some(source) if source.is_up() || source.owns_slots() => {
-            !owners.any(|owner| owner.shard == source.shard)
-        }
-        Some(_) => target.is_some_and(|target| owners.any(|owner| owner.shard == target.shard)),
-        None => false,
-    };
+    if have_slots_left_source(context.view, ends, &entry.slots) {
+        return None;
+    }
 
     let now = member.snapshot.as_ref()?.server_time(context.view.wall_clock);
     let limits = context.limits;
     let updated_at = entry.updated_at.or(entry.requested_at);
     let is_old = updated_at.is_some_and(|at| now.seconds_since(at) > limits.migration_failed_seconds);
+    if is_old {
+        return None;
+    }
+
     let is_new = entry.requested_at.is_none_or(|at| now.seconds_since(at) <= limits.migration_silent_seconds);
     let is_retrying = !entry.ended && entry.side == MigrationSide::Target;
-    if has_left_source || is_old || (is_retrying && is_new) {
+    if is_retrying && is_new {
         return None;
     }
 
@@ -123,9 +143,11 @@ fn describe_silence(context: &Context<'_>, (member, entry): LogEntry<'_>) -> Opt
         return None;
     }
 
-    let silent = match entry.updated_at.filter(|_| entry.side == MigrationSide::Source) {
-        Some(at) => member.snapshot.as_ref()?.server_time(context.view.wall_clock).seconds_since(at),
-        None => seconds_without_data(context, entry)?,
+    let silent = match entry.updated_at {
+        Some(at) if entry.side == MigrationSide::Source => {
+            member.snapshot.as_ref()?.server_time(context.view.wall_clock).seconds_since(at)
+        }
+        _ => seconds_without_data(context, entry)?,
     };
     (silent > context.limits.migration_silent_seconds)
         .then(|| format!("{}, without any progress for {}", entry.server_state, format_seconds(silent)))
@@ -170,26 +192,25 @@ pub(super) fn find_silence_of_unknown_age(context: &Context<'_>) -> Option<Strin
 /// Adds the steps that remove the cause and start a failed migration again: Valkey does that on the source, Redis on the target.
 pub(super) fn add_remedy(
     context: &Context<'_>,
-    ends: SourceAndTarget,
+    ends: MigrationEnds,
     stalled: &[StalledSlots],
     finding: Finding,
 ) -> Finding {
     let slots = SlotSet::union_of(stalled.iter().filter(|part| part.has_ended).map(|part| &part.slots));
-    let source = find_owner(context.view, &slots).or_else(|| context.view.member(ends.0?));
-    let target = ends.1.and_then(|id| find_present_primary(context, id));
+    let source = find_owner(context.view, &slots).or_else(|| context.view.member(ends.source?));
+    let target = ends.target.and_then(|id| find_present_primary(context, id));
     let refusing = target.filter(|target| lacks_permission(target, stalled));
     let user = stalled.iter().find_map(|part| find_denied_user(&part.description));
 
     let is_valkey = context.replying_nodes().any(|node| node.text("valkey_version").is_some());
-    let (start_on_source, start_on_target) = match source.zip(target) {
-        Some((source, _)) if is_valkey && !slots.is_empty() => (Some(source), None),
-        Some((_, target)) if !slots.is_empty() => (None, Some(target)),
-        _ => (None, None),
-    };
+    let can_start = source.is_some() && target.is_some() && !slots.is_empty();
+    let start_on_source = if can_start && is_valkey { source } else { None };
+    let start_on_target = if can_start && !is_valkey { target } else { None };
+    let to_inspect = if refusing.is_none() { [source, target] } else { [None, None] };
 
     finding
         .with_nodes(role::REFUSING, refusing)
-        .with_nodes("ENDS", source.into_iter().chain(target).filter(|_| refusing.is_none()))
+        .with_nodes("ENDS", to_inspect.into_iter().flatten())
         .with_nodes(role::SOURCE, start_on_source)
         .with_nodes(role::TARGET, start_on_target)
         .with_word("TARGET_ID", target.map_or_else(String::new, |target| target.id.to_string()))
@@ -202,8 +223,7 @@ pub(super) fn add_remedy(
 /// of migrations only if the first command was refused.
 fn lacks_permission(target: &Member, stalled: &[StalledSlots]) -> bool {
     let refused = target.snapshot.as_ref().and_then(|snapshot| snapshot.error_counts.get("NOPERM"));
+    let has_refused = refused.is_some_and(|count| count > 0);
     let mut texts = stalled.iter().map(|part| &part.description);
-    texts.any(|text| {
-        text.contains("NOPERM") || (text.contains("Failed to process command") && refused > Some(0))
-    })
+    texts.any(|text| text.contains("NOPERM") || (text.contains("Failed to process command") && has_refused))
 }

@@ -1,6 +1,6 @@
 //! The steps after a failed `MIGRATE`: they remove its cause, and then finish the migration.
 
-use super::SourceAndTarget;
+use super::MigrationEnds;
 use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
 use rce_cluster::model::node_snapshot::command_counts::CallField;
@@ -43,9 +43,9 @@ pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: F
 }
 
 /// Adds how often `MIGRATE` has failed on each of the two nodes.
-pub(super) fn add_failed_calls(context: &Context<'_>, ends: SourceAndTarget, finding: Finding) -> Finding {
+pub(super) fn add_failed_calls(context: &Context<'_>, ends: MigrationEnds, finding: Finding) -> Finding {
     let mut failed = Vec::new();
-    for node in [ends.0, ends.1].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
+    for node in [ends.source, ends.target].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
         let stats = node.snapshot.command_counts.as_ref().and_then(|all| all.find("migrate"));
         // The errors are in every poll, and only MIGRATE replies with IOERR.
         let timeouts = node.snapshot.error_counts.get("IOERR").unwrap_or(0);

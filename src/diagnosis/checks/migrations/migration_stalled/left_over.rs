@@ -44,7 +44,7 @@ fn build_finding(
 
     // Valkey reports its mode since 8.0. From then on, replicas execute the SETSLOT of their primary.
     let follows_primary = member.info().is_some_and(|info| info.text("server_mode").is_some());
-    let primary = context.view.primary_of(member).filter(|_| !member.is_primary());
+    let primary = if member.is_primary() { None } else { context.view.primary_of(member) };
     let (reason, promoted, closed_on) = match primary {
         None => (reason, None, member),
         Some(primary) if follows_primary => ("left_on_replica", None, primary),

@@ -1,6 +1,6 @@
 //! Slots that `CLUSTER SETSLOT` opened: whether both nodes show them as open, and for how long they have been open.
 
-use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_present_primary};
+use super::{MigrationEnds, StalledSlots, find_confirmed, find_owner, find_present_primary};
 use crate::checks::migrations::long_migrations::{
     find_failing_requests, find_long_migrations, is_age_unknown, is_progress_unknown, measure_migration,
 };
@@ -10,11 +10,11 @@ use rce_cluster::model::formats::format_rate;
 use rce_cluster::model::migration::MigrationMechanism;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
-type InconsistentSlot = (SourceAndTarget, &'static str, u16);
+type InconsistentSlot = (MigrationEnds, &'static str, u16);
 
 /// Slots that only one of the two nodes shows as open.
 pub(super) fn find_inconsistent_slots(context: &Context<'_>) -> Vec<StalledSlots> {
-    let mut by_reason: BTreeMap<(SourceAndTarget, &'static str), SlotSet> = BTreeMap::new();
+    let mut by_reason: BTreeMap<(MigrationEnds, &'static str), SlotSet> = BTreeMap::new();
     for (ends, reason, slot) in find_confirmed(context, find_in_view) {
         by_reason.entry((ends, reason)).or_default().insert(slot);
     }
@@ -22,8 +22,8 @@ pub(super) fn find_inconsistent_slots(context: &Context<'_>) -> Vec<StalledSlots
     let mut stalled = Vec::new();
     for ((ends, reason), slots) in by_reason {
         let description = match reason {
-            "only_source_open" => format!("left open on {} only", context.end_label(ends.0)),
-            "only_target_open" => format!("left open on {} only", context.end_label(ends.1)),
+            "only_source_open" => format!("left open on {} only", context.end_label(ends.source)),
+            "only_target_open" => format!("left open on {} only", context.end_label(ends.target)),
             _ => "one of the two failed, and the other still waits for it".to_owned(),
         };
         stalled.push(StalledSlots::new(ends, reason, slots, description));
@@ -34,16 +34,18 @@ pub(super) fn find_inconsistent_slots(context: &Context<'_>) -> Vec<StalledSlots
 fn find_in_view(view: &ClusterView) -> BTreeSet<InconsistentSlot> {
     let mut found = BTreeSet::new();
     for (member, open) in open_slots(view) {
-        let (ends, reason) = match open.direction {
-            SlotDirection::Migrating => ((Some(member.id), Some(open.peer)), "only_source_open"),
-            SlotDirection::Importing => ((Some(open.peer), Some(member.id)), "only_target_open"),
+        let (source, target, one_sided) = match open.direction {
+            SlotDirection::Migrating => (member.id, open.peer, "only_source_open"),
+            SlotDirection::Importing => (open.peer, member.id, "only_target_open"),
         };
-        match is_open_on_other_node(view, open) {
-            Some(true) => {}
-            Some(false) => drop(found.insert((ends, reason, open.slot))),
-            None if has_failed_over(view, open.peer) => drop(found.insert((ends, "failed_over", open.slot))),
-            None => {}
-        }
+        let reason = match is_open_on_other_node(view, open) {
+            Some(false) => one_sided,
+            None if has_failed_over(view, open.peer) => "failed_over",
+            Some(true) | None => continue,
+        };
+
+        let ends = MigrationEnds { source: Some(source), target: Some(target) };
+        found.insert((ends, reason, open.slot));
     }
     found
 }
@@ -70,8 +72,8 @@ fn has_failed_over(view: &ClusterView, id: NodeId) -> bool {
 }
 
 /// Names the end of a migration that has become a replica since the slots were opened.
-pub(super) fn describe_failover(context: &Context<'_>, ends: SourceAndTarget) -> Option<String> {
-    [("source", ends.0), ("target", ends.1)].into_iter().find_map(|(end, id)| {
+pub(super) fn describe_failover(context: &Context<'_>, ends: MigrationEnds) -> Option<String> {
+    [("source", ends.source), ("target", ends.target)].into_iter().find_map(|(end, id)| {
         let successor = context.view.primary_of(context.view.member(id?).filter(|old| !old.is_primary())?)?;
         Some(format!("the {end} failed over to {successor} during the migration"))
     })
@@ -88,7 +90,7 @@ pub(super) fn find_missing_reply(view: &ClusterView) -> Option<String> {
 pub(super) fn find_idle_slots(context: &Context<'_>) -> Vec<StalledSlots> {
     let mut stalled = Vec::new();
     for idle in find_long_migrations(context, context.limits.migration_stalled_seconds, true) {
-        let ends = (idle.all[0].source, idle.all[0].target);
+        let ends = MigrationEnds { source: idle.all[0].source, target: idle.all[0].target };
         let at_least =
             if idle.all.iter().any(|open| is_age_unknown(context, open)) { "at least " } else { "" };
         let mut description =
@@ -123,16 +125,16 @@ pub(super) fn find_unknown_progress(context: &Context<'_>) -> Option<String> {
 /// keys. If the slots have several owners, the steps are for the owner of the first slot, and a new finding reports the rest.
 pub(super) fn add_remedy(
     context: &Context<'_>,
-    ends: SourceAndTarget,
+    ends: MigrationEnds,
     open: &SlotSet,
     finding: Finding,
 ) -> Finding {
     let owner = find_owner(context.view, &SlotSet::from_slots(open.iter().take(1)));
-    let successor = ends.1.and_then(|id| find_present_primary(context, id));
+    let successor = ends.target.and_then(|id| find_present_primary(context, id));
     let other = successor.filter(|target| owner.is_some_and(|owner| owner.id != target.id));
     let stranded = if other.is_none() { owner } else { None };
     let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
-    let waiting = ends.1.or(ends.0).filter(|_| owner.or(stranded).is_none());
+    let waiting = if owner.is_none() && stranded.is_none() { ends.target.or(ends.source) } else { None };
 
     finding
         .with_nodes(role::WAITING, waiting.and_then(|id| context.view.member(id)))

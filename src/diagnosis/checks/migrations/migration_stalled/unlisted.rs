@@ -25,7 +25,7 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
             None if is_silent(context, open) => {
                 let silent = format_seconds(seconds_without_data(context, open));
                 let description = format!("no data for {silent}; the exporter may not read which slots");
-                let ends = (open.source, open.target);
+                let ends = MigrationEnds { source: open.source, target: open.target };
                 stalled.push(StalledSlots::new(ends, "silent", SlotSet::new(), description));
             }
             None => {}
@@ -58,12 +58,11 @@ fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> 
         let target = context.end_label(open.target);
         return Some(format!("{target} receives no data: it may wait for another migration to end"));
     }
-    (!is_silent && seconds > context.limits.migration_stalled_seconds).then(|| {
-        format!(
-            "that for {}: without its log a restart after a failure does not show",
-            format_seconds(seconds)
-        )
-    })
+    if !is_silent && seconds > context.limits.migration_stalled_seconds {
+        let time = format_seconds(seconds);
+        return Some(format!("that for {time}: without its log a restart after a failure does not show"));
+    }
+    None
 }
 
 /// Whether the source forked a process that writes a snapshot: to its RDB file, or to the target.

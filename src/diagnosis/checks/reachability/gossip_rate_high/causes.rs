@@ -29,6 +29,7 @@ enum Kind {
     ReceivedPings,
 }
 
+/// Finds the cause that explains most of the bus messages of a node.
 /// `rate` are the messages per second of the node, and `bound` those that a stable cluster explains.
 pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound: f64) -> Cause {
     if rate <= bound {

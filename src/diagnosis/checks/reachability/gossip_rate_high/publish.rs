@@ -17,7 +17,7 @@ use rce_trackers::counter_rates::Counter;
 /// Bytes on the network for a message of 100 bytes to one peer. Most of them are a header with the slots of the sender.
 const MESSAGE_BYTES: f64 = 2400.0;
 
-/// The same from Valkey 8.0 on, which has a short header for Pub/Sub.
+/// Replaces [`MESSAGE_BYTES`] from Valkey 8.0 on, which has a short header for Pub/Sub.
 const LIGHT_MESSAGE_BYTES: f64 = 180.0;
 
 /// Share of the limit for one node from which all nodes together get a note.
@@ -33,24 +33,31 @@ pub(super) struct PublishLoad {
 }
 
 impl PublishLoad {
-    /// `None` if the node publishes nothing, or has no rates yet.
+    /// Measures what a node sends for `PUBLISH`; `None` if it publishes nothing, or has no rates yet.
     pub(super) fn measure(context: &Context<'_>, node: Node<'_>) -> Option<Self> {
         let rates = context.history.counter_rates.get(node.index)?;
-        let messages = Some(rates.bus.get(BusCounter::Publishes)).filter(|messages| *messages > 0.0)?;
+        let messages = rates.bus.get(BusCounter::Publishes);
+        if messages <= 0.0 {
+            return None;
+        }
+
         let with_sharded = rates.get(Counter::PublishedMessages)?.max(messages);
         if let Some(bytes) = rates.bus.pubsub_bytes {
             return Some(Self { messages, bytes: bytes * messages / with_sharded, is_measured: true });
         }
 
         let is_light = node.member.has_feature(Feature::LightPublishMessages) == Some(true);
-        let headers = messages * if is_light { LIGHT_MESSAGE_BYTES } else { MESSAGE_BYTES };
+        let message_bytes = if is_light { LIGHT_MESSAGE_BYTES } else { MESSAGE_BYTES };
+        let headers = messages * message_bytes;
+
         let peers = context.view.members.iter().filter(|peer| !peer.is_failed).count().max(2) as f64 - 1.0;
         let other_commands = rates.commands_of_others().map(|all| (all - messages / peers).max(0.0));
         let input = other_commands.map_or(0.0, |commands| rates.bus.estimate_published_input(commands));
-        Some(Self { messages, bytes: headers + input * peers * messages / with_sharded, is_measured: false })
+        let contents = input * peers * messages / with_sharded;
+        Some(Self { messages, bytes: headers + contents, is_measured: false })
     }
 
-    /// A sentence without its full stop.
+    /// Describes the load that `senders` cause, in a sentence without its full stop.
     pub(super) fn describe(&self, senders: &str) -> String {
         format!(
             "PUBLISH sends {} in {} messages/s over the cluster bus from {senders}, because each message goes to every node",

@@ -9,7 +9,8 @@ use rce_trackers::counter_rates::Counter;
 /// Messages per second of one node from which a low node timeout gets a note. Six nodes reach it with a timeout of one second.
 const MIN_RATE_FOR_TIMEOUT: f64 = 15.0;
 
-/// The same for the number of nodes. With the default timeout, it takes several hundred nodes.
+/// Messages per second of one node from which the size of the cluster gets a note. With the default timeout, that takes several
+/// hundred nodes.
 const MIN_RATE_FOR_SIZE: f64 = 50.0;
 
 /// Whether the node timeout at least doubles the messages.
@@ -21,9 +22,10 @@ fn has_low_timeout(context: &Context<'_>) -> bool {
 /// Why a stable cluster sends many messages.
 pub(super) fn describe_regular_pings(context: &Context<'_>) -> String {
     let timeout = context.node_timeout();
-    let cause = match has_low_timeout(context) {
-        true => format!("cluster-node-timeout is only {:.0} ms", timeout * 1000.0),
-        false => format!("the cluster has {} nodes", context.view.members.len()),
+    let cause = if has_low_timeout(context) {
+        format!("cluster-node-timeout is only {:.0} ms", timeout * 1000.0)
+    } else {
+        format!("the cluster has {} nodes", context.view.members.len())
     };
     format!("{cause}, and a node pings each peer after half of the node timeout")
 }
@@ -37,7 +39,8 @@ pub(in crate::checks) fn note_regular_pings(context: &Context<'_>) -> Option<Not
         .replying_nodes()
         .filter_map(|node| Some((node, context.rate_of_last_minute(node, Counter::GossipMessages)?)));
     let (node, rate) = rates.filter(|(_, rate)| *rate <= bound).max_by(|(_, a), (_, b)| a.total_cmp(b))?;
-    if rate <= if has_low_timeout(context) { MIN_RATE_FOR_TIMEOUT } else { MIN_RATE_FOR_SIZE } {
+    let min_rate = if has_low_timeout(context) { MIN_RATE_FOR_TIMEOUT } else { MIN_RATE_FOR_SIZE };
+    if rate <= min_rate {
         return None;
     }
 

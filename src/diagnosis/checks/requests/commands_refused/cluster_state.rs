@@ -116,9 +116,10 @@ fn seconds_until_start(context: &Context<'_>, member: &Member) -> Option<f64> {
 
 fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) -> Finding {
     let (code, description) = reason.describe();
-    let refused = match refusing.iter().all(|primary| context.view.find_signs(primary).allows_reads) {
-        true => "all writes",
-        false => "all commands",
+    let refused = if refusing.iter().all(|primary| context.view.find_signs(primary).allows_reads) {
+        "all writes"
+    } else {
+        "all commands"
     };
     let who = match refusing {
         [one] => format!("{one} refuses"),

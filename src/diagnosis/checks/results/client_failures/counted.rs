@@ -39,7 +39,8 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
 
     let before = find_rate_before_fault(context, requests);
     // Several commands of one transaction can be refused.
-    let of_transactions = before.filter(|_| latest.aborted_transactions > 0.0).map(|it| it.request_share);
+    let of_transactions =
+        if latest.aborted_transactions > 0.0 { before.map(|it| it.request_share) } else { None };
     let of_retries = before.and_then(|before| limit_by_fall(before, latest, rate));
     all.failed.add_counted(rate, latest.seconds, of_retries.or(of_transactions).unwrap_or(1.0));
     all.has_scripts |= of_transactions.is_some();
@@ -58,9 +59,12 @@ fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) ->
 
 /// Adds the refusals of an owner that is down, if it had no requests before. They prove that applications send some now.
 pub(super) fn add_unexpected_refusals(all: &mut ClientFailures, requests: &NodeRequests, expected: Limited) {
-    let Some(latest) = requests.latest.as_ref().filter(|_| expected.most <= 0.0 && !all.is_uncounted) else {
+    let was_idle = expected.most <= 0.0 && !all.is_uncounted;
+    if !was_idle {
         return;
-    };
+    }
+
+    let Some(latest) = &requests.latest else { return };
     all.failed.add_counted(round_to_requests(sum_codes(latest, &REPEATED), latest), latest.seconds, 0.0);
 }
 

@@ -42,7 +42,11 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     let mut timed = Vec::new();
     for unit in units {
         let seconds = unit.iter().filter_map(|node| measure_absence(context, node, &peers)).reduce(f64::min);
-        timed.extend(seconds.or(unit[0].is_up().then_some(0.0)).map(|seconds| (seconds, unit)));
+        match seconds {
+            Some(seconds) => timed.push((seconds, unit)),
+            None if unit[0].is_up() => timed.push((0.0, unit)),
+            None => {}
+        }
     }
     timed.sort_by(|(one, _), (other, _)| one.total_cmp(other));
 
@@ -51,9 +55,10 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     let mut groups = vec![BTreeSet::new()];
     for together in timed.chunk_by(|(one, _), (next, _)| next - one <= max_gap) {
         let nodes = together.iter().flat_map(|(_, unit)| unit);
-        match nodes.clone().any(|node| is_claimant(view, node)) {
-            true => groups[0].extend(nodes.map(|node| node.id)),
-            false => groups.push(nodes.map(|node| node.id).collect()),
+        if nodes.clone().any(|node| is_claimant(view, node)) {
+            groups[0].extend(nodes.map(|node| node.id));
+        } else {
+            groups.push(nodes.map(|node| node.id).collect());
         }
     }
     groups.into_iter().filter(|ids| ids.len() > 1).map(|ids| AwayNodes::new(view, ids)).collect()

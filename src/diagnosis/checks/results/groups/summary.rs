@@ -24,7 +24,8 @@ pub(super) fn describe_group<'a>(
     findings: &[(&Check, &Finding)],
     impact: Option<&[Impact]>,
 ) -> (NodeGroup, GroupText) {
-    let (view, (carrier, own)) = (context.view, findings[0]);
+    let view = context.view;
+    let (carrier, own) = findings[0];
     let places = name_places(context, away);
     let count = format!("{} of {} nodes", away.ids.len(), view.members.len());
     let is_cut_off = away.list().any(Member::is_up);
@@ -75,11 +76,11 @@ pub(super) fn describe_group<'a>(
         } else {
             describe_failovers(away)
         });
-        sentences.extend(
-            (splits > 0)
-                .then(|| "The old primaries lose their last writes when the network heals".to_owned()),
-        );
-        sentences.extend(describe_clients(away, impact).into_iter().chain(describe_redundancy(away)));
+        if splits > 0 {
+            sentences.push("The old primaries lose their last writes when the network heals".to_owned());
+        }
+        sentences.extend(describe_clients(away, impact));
+        sentences.extend(describe_redundancy(away));
     }
 
     let title = match (splits, is_cut_off) {

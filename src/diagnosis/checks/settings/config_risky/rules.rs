@@ -91,11 +91,11 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
     if used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
         let used = format_bytes(used);
         let total = format_bytes(total);
-        let why = match allowed.filter(|_| has_limit) {
-            Some(allowed) => {
+        let why = match allowed {
+            Some(allowed) if has_limit => {
                 format!("limits of {} on a host of {total}, of which {used} are used", format_bytes(allowed))
             }
-            None => format!("no limit, and the nodes of its host hold {used} of {total}"),
+            _ => format!("no limit, and the nodes of its host hold {used} of {total}"),
         };
         return Some(match find_largest_limit(context, node) {
             Some(limit) => Risk::with_changes(why, change_on_all(&[node], MAXMEMORY, limit)),
@@ -105,14 +105,16 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
 
     let own = node.unsigned("used_memory_rss")?;
     let is_unlimited = !has_limit && context.limits.host_memory_bytes.is_none() && own > MAX_UNLIMITED_MEMORY;
-    is_unlimited.then(|| {
-        let own = format_bytes(own);
-let total = format_bytes(total);
-        let why = format!(
-            "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
-        );
-        Risk { why, changes: Vec::new(), situation: MEMORY_LIMIT_NOT_KNOWN }
-    })
+    if !is_unlimited {
+        return None;
+    }
+
+    let own = format_bytes(own);
+    let total = format_bytes(total);
+    let why = format!(
+        "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
+    );
+    Some(Risk { why, changes: Vec::new(), situation: MEMORY_LIMIT_NOT_KNOWN })
 }
 
 /// The largest `maxmemory` that all nodes of the shard can reach together with the other nodes of their hosts. `None` if the

@@ -42,9 +42,14 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
             |(_, modules): &Loaded<'_>| modules.get(name).map(|version| (version.len(), version.to_string()));
         let newest = all.iter().map(number).max()?;
         lacking.extend(all.iter().filter(|loaded| number(loaded) != newest).map(|(node, _)| *node));
-        let (name, (text, nodes)) = (replace_control_characters(name), describe_values(&values));
+
+        let name = replace_control_characters(name);
+        let (text, nodes) = describe_values(&values);
         differences.push(format!("{name} ({text})"));
         evidence.push((name, nodes));
+    }
+    if differences.is_empty() {
+        return None;
     }
 
     let lacking = list_members(lacking);
@@ -52,7 +57,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         .in_situation("modules_differ")
         .with_map("modules", evidence)
         .with_nodes("LACKING", lacking);
-    (!differences.is_empty()).then_some(finding)
+    Some(finding)
 }
 
 fn read_modules(node: Node<'_>) -> Option<Loaded<'_>> {

@@ -37,9 +37,11 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
             let chosen = choose_value(setting, &group);
             let word = chosen.as_deref().map_or("VALUE".into(), quote_for_shell);
             for (value, nodes) in group {
-                for node in nodes.iter().filter(|_| chosen.as_deref() != Some(value)) {
-                    changes.push(SettingChange { node: node.member, setting, value: word.to_string() });
-                    changed.push(*node);
+                if chosen.as_deref() != Some(value) {
+                    for node in &nodes {
+                        changes.push(SettingChange { node: node.member, setting, value: word.to_string() });
+                        changed.push(*node);
+                    }
                 }
                 values.entry(value.to_owned()).or_default().extend(nodes);
             }
@@ -51,11 +53,14 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
             evidence.push((setting, nodes));
         }
     }
+    if differences.is_empty() {
+        return None;
+    }
 
     let finding = start_finding(&list_members(changed), "setting", differences.len(), &differences)
         .in_situation("settings_differ")
         .with_map("settings", evidence);
-    (!differences.is_empty()).then(|| with_harmless_changes(context, finding, &changes))
+    Some(with_harmless_changes(context, finding, &changes))
 }
 
 fn find_differing_groups<'a>(nodes: &[Node<'a>], setting: &str, is_by_shard: bool) -> Vec<Group<'a>> {

@@ -46,6 +46,9 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         names.push(quote_for_shell(name).into_owned());
         missing.extend(lacking.iter().map(|(node, _)| (*node, quote_for_shell(name).into_owned())));
     }
+    if differences.is_empty() {
+        return None;
+    }
 
     let lacking = list_members(missing.iter().map(|(node, _)| *node));
     let finding = start_finding(&lacking, "user", differing.len(), &differences)
@@ -56,7 +59,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         .with_nodes("CHANGE", missing.iter().map(|(node, _)| node.member))
         .with_words("USER_NAME", missing.into_iter().map(|(_, name)| name).collect())
         .with_nodes("LACKING", lacking);
-    (!differences.is_empty()).then_some(finding)
+    Some(finding)
 }
 
 fn read_names(node: Node<'_>) -> Option<&Arc<BTreeSet<String>>> {
