@@ -47,7 +47,7 @@ pub use results::inhibition::{
     AlertLabels, MAX_INHERITED_AGE, find_group_interval, list_causes_first, list_inhibiting_checks,
 };
 pub use results::notes::notes;
-pub use results::uncounted_harm::{Harm, find_uncounted_harm};
+pub use results::uncounted_harm::{UncountedHarm, find_uncounted_harm};
 
 // The checks for which `paste`, or a group of findings, has code of its own.
 pub use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;

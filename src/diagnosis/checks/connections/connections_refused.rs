@@ -14,7 +14,8 @@
 
 use super::clients_near_limit::{estimate_maxclients, with_higher_limit};
 use super::new_connections::{
-    ConnectFailure, Refusal, find_connect_failure, find_new_connections, find_refusal, is_at_connection_limit,
+    ConnectFailure, ConnectionRefusal, find_connect_failure, find_new_connections, find_refusal,
+    is_at_connection_limit,
 };
 use crate::checks::failover::replicas_for_handover;
 use crate::checks::prelude::*;
@@ -86,26 +87,26 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
         .with_evidence("error", failure.error.to_string());
 
     Some(match refusal {
-        Refusal::CertificateExpired => {
+        ConnectionRefusal::CertificateExpired => {
             let end = owner.snapshot.as_ref()?.certificate_expiry.server;
             finding
                 .in_situation("certificate_expired")
                 .with_optional_evidence("ends", end.map(|end| EvidenceValue::Time(end.as_seconds())))
         }
-        Refusal::NoDescriptors => {
+        ConnectionRefusal::NoDescriptors => {
             let id = find_new_connections(context, owner).process_id;
             finding
                 .in_situation("no_descriptors")
                 .with_word("PID", id.map_or("PID".to_owned(), |id| id.to_string()))
                 .with_word("OPEN_FILES", estimate_maxclients(context, owner).saturating_add(SPARE_FILES))
         }
-        Refusal::LimitReached(rate) => with_higher_limit(context, finding, owner)
+        ConnectionRefusal::LimitReached(rate) => with_higher_limit(context, finding, owner)
             .in_situation("limit_reached")
             .with_evidence("rejected", PerSecond(rate)),
-        Refusal::ProtectedMode(rate) => {
+        ConnectionRefusal::ProtectedMode(rate) => {
             finding.in_situation("protected_mode").with_evidence("rejected", PerSecond(rate))
         }
-        Refusal::NothingArrives(Standstill { seconds, usual_per_second }) => finding
+        ConnectionRefusal::NothingArrives(Standstill { seconds, usual_per_second }) => finding
             .in_situation("no_connection_arrives")
             .with_nodes(
                 role::REPLICA,
@@ -116,17 +117,17 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     })
 }
 
-fn describe(refusal: Refusal) -> String {
+fn describe(refusal: ConnectionRefusal) -> String {
     match refusal {
-        Refusal::CertificateExpired => "its certificate has expired".to_owned(),
-        Refusal::NoDescriptors => "it has no file descriptors left".to_owned(),
-        Refusal::LimitReached(rate) => {
+        ConnectionRefusal::CertificateExpired => "its certificate has expired".to_owned(),
+        ConnectionRefusal::NoDescriptors => "it has no file descriptors left".to_owned(),
+        ConnectionRefusal::LimitReached(rate) => {
             format!("it has reached maxclients and rejects {rate:.1} connections/s")
         }
-        Refusal::ProtectedMode(rate) => {
+        ConnectionRefusal::ProtectedMode(rate) => {
             format!("it is in protected mode and rejects {rate:.1} connections/s")
         }
-        Refusal::NothingArrives(Standstill { seconds, usual_per_second }) => {
+        ConnectionRefusal::NothingArrives(Standstill { seconds, usual_per_second }) => {
             format!(
                 "no connection has arrived for {}, after {usual_per_second:.1}/s before",
                 format_seconds(seconds)

@@ -17,7 +17,7 @@ pub(in crate::checks) struct ConnectFailure<'a> {
 
 /// How a server confirms that it takes no new clients. Neither the exporter's path nor its password can cause any of these.
 #[derive(Clone, Copy)]
-pub(in crate::checks) enum Refusal {
+pub(in crate::checks) enum ConnectionRefusal {
     /// Its certificate has expired, by the clock of the servers, too.
     CertificateExpired,
     /// It can open no more files.
@@ -76,17 +76,17 @@ pub(in crate::checks) fn is_at_connection_limit(context: &Context<'_>, member: &
 }
 
 /// How a node confirms that it takes no new clients; `None` if it takes them, or does not confirm it.
-pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) -> Option<Refusal> {
+pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) -> Option<ConnectionRefusal> {
     let failure =
         find_connect_failure(context, member).filter(|failure| !failure.cause.is_login_failure())?;
     let counters = find_new_connections(context, member);
     let of_monitoring = context.limits.monitoring_connections_per_second;
 
     if failure.cause == ErrorCause::CertificateExpired {
-        return has_expired_for_servers(context, member).then_some(Refusal::CertificateExpired);
+        return has_expired_for_servers(context, member).then_some(ConnectionRefusal::CertificateExpired);
     }
     if counters.lacks_descriptors {
-        return Some(Refusal::NoDescriptors);
+        return Some(ConnectionRefusal::NoDescriptors);
     }
 
     let is_full = is_at_connection_limit(context, member);
@@ -94,11 +94,15 @@ pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) ->
         // Other exporters try with every poll, too.
         let expected = of_monitoring + OTHER_EXPORTERS as f64 / context.interval.as_secs_f64();
         let rate = counters.rejected_per_second.filter(|rate| *rate > expected)?;
-        return Some(if is_full { Refusal::LimitReached(rate) } else { Refusal::ProtectedMode(rate) });
+        return Some(if is_full {
+            ConnectionRefusal::LimitReached(rate)
+        } else {
+            ConnectionRefusal::ProtectedMode(rate)
+        });
     }
 
     let standstill = counters.standstill.filter(|standstill| standstill.usual_per_second > of_monitoring)?;
-    Some(Refusal::NothingArrives(standstill))
+    Some(ConnectionRefusal::NothingArrives(standstill))
 }
 
 /// Whether the certificate of a node has expired by the clock of a server. That of the exporter may be ahead.

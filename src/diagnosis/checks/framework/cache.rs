@@ -8,7 +8,7 @@ use rce_cluster::model::slots::SlotSet;
 
 /// Each value is computed on first use, by the function that answers the question.
 #[derive(Default)]
-pub(in crate::checks) struct PollCache {
+pub(in crate::checks) struct AnswerCache {
     /// The slots that working primaries refuse while others are uncovered.
     pub(in crate::checks) refused_slots: OnceCell<SlotSet>,
     /// By index of the partition.

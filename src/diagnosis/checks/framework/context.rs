@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use super::cache::PollCache;
+use super::cache::AnswerCache;
 use crate::checks::CheckSettings;
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
@@ -41,7 +41,7 @@ pub struct Context<'a> {
     node_timeout: f64,
     /// The replying nodes by host; computed on first use.
     hosts: OnceCell<Hosts<'a>>,
-    pub(in crate::checks) cache: PollCache,
+    pub(in crate::checks) cache: AnswerCache,
 }
 
 /// Counts the voting primaries with a node table in this poll, and all. If no primary owns slots, all primaries count as
@@ -79,7 +79,7 @@ impl<'a> Context<'a> {
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
-            cache: PollCache::default(),
+            cache: AnswerCache::default(),
         }
     }
 

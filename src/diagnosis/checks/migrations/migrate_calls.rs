@@ -4,7 +4,7 @@ use crate::checks::prelude::*;
 use rce_trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
 
 /// Why the keys of open slots do not move.
-pub(super) struct StallCause<'a> {
+pub(super) struct MigrationStallCause<'a> {
     /// A part of the second sentence of the finding.
     pub(super) words: String,
     pub(super) failure: Option<&'a FailedMigrate>,
@@ -16,7 +16,7 @@ pub(super) fn find_stall_cause<'a>(
     source: Option<NodeId>,
     target: Option<NodeId>,
     slots: &SlotSet,
-) -> Option<StallCause<'a>> {
+) -> Option<MigrationStallCause<'a>> {
     let calls = context.history.migrate_calls.0.get(&(source?, target?))?;
     let open = context.history.migrations.iter().filter(|open| !open.slots.intersection(slots).is_empty());
     let is_empty = open.map(|open| open.keys_remaining).all_equal_value() == Ok(Some(0));
@@ -24,7 +24,10 @@ pub(super) fn find_stall_cause<'a>(
     let words = match calls {
         _ if is_empty => "no key is left on the source, but nobody drives the migration to its end",
         MigrateCalls::Failed(failure) => {
-            return Some(StallCause { words: describe_error(&failure.error), failure: Some(failure) });
+            return Some(MigrationStallCause {
+                words: describe_error(&failure.error),
+                failure: Some(failure),
+            });
         }
         MigrateCalls::Succeeding => {
             "a tool still runs MIGRATE without errors, but leaves these keys on the source"
@@ -33,7 +36,7 @@ pub(super) fn find_stall_cause<'a>(
             "nobody drives the migration any more, and no MIGRATE of the source has failed"
         }
     };
-    Some(StallCause { words: words.to_owned(), failure: None })
+    Some(MigrationStallCause { words: words.to_owned(), failure: None })
 }
 
 fn describe_error(error: &MigrateError) -> String {

@@ -4,7 +4,7 @@
 
 mod counted;
 
-use super::node_service::{Service, ServingNode, is_any_stuck, list_nodes};
+use super::node_service::{NodeService, ServingNode, is_any_stuck, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::connections::find_refusal;
 use crate::checks::framework::remembered::last_owners;
@@ -34,8 +34,9 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
         add_owner(context, &mut all, owner, is_any_stuck);
     }
 
-    let down =
-        BTreeSet::from_iter(owners.iter().filter(|it| it.service == Service::Down).map(|it| it.member.id));
+    let down = BTreeSet::from_iter(
+        owners.iter().filter(|it| it.service == NodeService::Down).map(|it| it.member.id),
+    );
     for replica in &replicas {
         add_replica(context, &mut all, replica, replica.member.primary.is_some_and(|id| down.contains(&id)));
     }
@@ -76,21 +77,22 @@ pub fn assume_total_outage(context: &Context<'_>) -> Option<ClientFailures> {
 /// Counts each slot without service once. A slot with two owners is served if one of them runs.
 fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &SlotSet) {
     all.down.add_slots(GapReason::NoOwner, unassigned.len());
-    if owners.iter().all(|owner| owner.service == Service::Running) {
+    if owners.iter().all(|owner| owner.service == NodeService::Running) {
         return;
     }
 
     let mut counted = unassigned.clone();
-    for owner in
-        owners.iter().sorted_by_key(|it| (it.service != Service::Running, it.service != Service::Silent))
+    for owner in owners
+        .iter()
+        .sorted_by_key(|it| (it.service != NodeService::Running, it.service != NodeService::Silent))
     {
         let slots = owner.member.slots.difference(&counted).len();
         counted.insert_all(&owner.member.slots);
         let reason = owner.signs.find_gap_reason().unwrap_or(GapReason::NoOwner);
         match owner.service {
-            Service::Running => {}
-            Service::Silent => all.silent.add_slots(reason, slots),
-            Service::Down | Service::Paused => all.down.add_slots(reason, slots),
+            NodeService::Running => {}
+            NodeService::Silent => all.silent.add_slots(reason, slots),
+            NodeService::Down | NodeService::Paused => all.down.add_slots(reason, slots),
         }
     }
 }
@@ -99,22 +101,22 @@ fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNod
     let before = find_rate_before_fault(context, owner.requests);
     let slots = &owner.member.slots;
     all.wanted += before.map_or(0.0, |before| before.likely);
-    all.is_uncounted |= before.is_none() && matches!(owner.service, Service::Down | Service::Paused);
+    all.is_uncounted |= before.is_none() && matches!(owner.service, NodeService::Down | NodeService::Paused);
 
     match owner.service {
-        Service::Down => {
+        NodeService::Down => {
             let lost = assume(all, before, 0.0);
             all.down.add_rate(lost);
             all.blocked.add_if(owner.signs.is_silent, slots);
             counted::add_unexpected_refusals(all, owner.requests, lost);
         }
-        Service::Silent => {
+        NodeService::Silent => {
             let doubtful = assume(all, before, 0.0);
             all.silent.add_rate(doubtful);
             all.silent_shards.add_if(true, slots);
             all.working.add_if(owner.signs.feeds_replica, slots);
         }
-        Service::Paused | Service::Running => add_replying_owner(context, all, owner, is_any_stuck),
+        NodeService::Paused | NodeService::Running => add_replying_owner(context, all, owner, is_any_stuck),
     }
 }
 
@@ -127,7 +129,7 @@ fn add_replica(
 ) {
     let before = find_rate_before_fault(context, replica.requests);
     all.wanted += before.map_or(0.0, |before| before.likely);
-    if matches!(replica.service, Service::Running | Service::Paused) {
+    if matches!(replica.service, NodeService::Running | NodeService::Paused) {
         all.successful += measure_successful(replica);
         return counted::add_errors(context, all, replica);
     }
@@ -174,7 +176,7 @@ fn add_replying_owner(
     all.successful += measure_successful(owner);
 
     let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
-    let is_proven = *service == Service::Paused
+    let is_proven = *service == NodeService::Paused
         || requests.is_locked_out()
         || context.history.unfound_primaries.contains(&member.id)
         || refuses_clients;
@@ -188,7 +190,7 @@ fn add_replying_owner(
         let has_fallen = successful < before.likely * context.limits.fallen_requests_ratio;
         let may_wait =
             (is_any_stuck || requests.loses_requests) && before.likely * seconds >= MIN_COMPARED_REQUESTS;
-        if *service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
+        if *service == NodeService::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
             let missing = assume(all, Some(before), successful);
             all.failed.add_missing(missing, seconds);
             all.is_confirmed |= is_proven || (requests.is_impaired && signs.has_stalled);
@@ -234,7 +236,7 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
         }
         for owner in owners
             .iter()
-            .filter(|it| it.service == Service::Running && !it.member.slots.is_disjoint(&gap.slots))
+            .filter(|it| it.service == NodeService::Running && !it.member.slots.is_disjoint(&gap.slots))
         {
             let lost = assume(all, find_rate_before_fault(context, owner.requests), 0.0);
             all.failed.add_missing(lost, gap.seconds);

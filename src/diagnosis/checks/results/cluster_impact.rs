@@ -6,7 +6,7 @@
 //! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
 
 use super::coverage::find_uncovered_slots;
-use super::node_service::{Service, ServingNode, list_nodes};
+use super::node_service::{NodeService, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::impact::{find_rate_before_fault, measure_impact};
 use crate::checks::prelude::*;
@@ -25,7 +25,7 @@ impl Context<'_> {
         let uncovered =
             SlotSet::union_of(find_uncovered_slots(self).into_iter().flatten().map(|(_, slots)| slots));
         let (owners, replicas) = list_nodes(self);
-        let failing = uncovered.union(&join_slots(&owners, Service::Down));
+        let failing = uncovered.union(&join_slots(&owners, NodeService::Down));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
         let conflicting =
             SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&find_duplicated_slots(self.view));
@@ -41,12 +41,12 @@ impl Context<'_> {
 }
 
 /// The slots of the owners with this service. A slot with two owners is served if one of them runs, or may do so.
-fn join_slots(owners: &[ServingNode<'_>], service: Service) -> SlotSet {
+fn join_slots(owners: &[ServingNode<'_>], service: NodeService) -> SlotSet {
     let own = SlotSet::union_of(owners.iter().filter(|it| it.service == service).map(|it| &it.member.slots));
     if own.is_empty() {
         return own;
     }
-    let serving = owners.iter().filter(|it| matches!(it.service, Service::Running | Service::Silent));
+    let serving = owners.iter().filter(|it| matches!(it.service, NodeService::Running | NodeService::Silent));
     own.difference(&SlotSet::union_of(serving.map(|it| &it.member.slots)))
 }
 

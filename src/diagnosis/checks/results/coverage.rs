@@ -1,6 +1,6 @@
 //! The slots that are known to be uncovered. The coverage of a view also has those whose owners only the exporter may miss.
 
-use super::node_service::{Service, list_nodes};
+use super::node_service::{NodeService, list_nodes};
 use crate::checks::impact::confirmed_uncovered_slots;
 use crate::checks::prelude::*;
 
@@ -15,7 +15,7 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
 
         let (mut owners, _) = list_nodes(context);
         // A silent owner that only takes no new connection still serves the open ones.
-        owners.retain(|it| it.signs.is_silent && it.service != Service::Down);
+        owners.retain(|it| it.signs.is_silent && it.service != NodeService::Down);
         let unproven = SlotSet::union_of(owners.iter().map(|owner| &owner.member.slots));
         let [_unassigned, with_owner @ ..] = &mut uncovered;
         for (_, slots) in with_owner {

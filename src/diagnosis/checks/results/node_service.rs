@@ -7,7 +7,7 @@ use rce_trackers::requests::NodeRequests;
 
 /// How a node serves its clients.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Service {
+pub(super) enum NodeService {
     Down,
     /// It does not reply, and nothing shows that its clients notice.
     Silent,
@@ -21,7 +21,7 @@ pub(super) struct ServingNode<'a> {
     pub(super) member: &'a Member,
     pub(super) requests: &'a NodeRequests,
     pub(super) signs: &'a ServiceSigns,
-    pub(super) service: Service,
+    pub(super) service: NodeService,
 }
 
 /// Returns the owners of slots, and the replicas.
@@ -43,25 +43,25 @@ pub(super) fn list_nodes<'a>(context: &Context<'a>) -> (Vec<ServingNode<'a>>, Ve
 
 /// Whether the clients of one shard may wait, or cannot log in. Such a client sends nothing to the other shards.
 pub(super) fn is_any_stuck(owners: &[ServingNode<'_>]) -> bool {
-    owners.iter().any(|owner| owner.service != Service::Running || owner.requests.is_locked_out())
+    owners.iter().any(|owner| owner.service != NodeService::Running || owner.requests.is_locked_out())
 }
 
-fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) -> Service {
+fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) -> NodeService {
     if !signs.is_silent {
         return if signs.allows_reads {
-            Service::Paused
+            NodeService::Paused
         } else if signs.is_refusing || signs.is_uncovered {
-            Service::Down
+            NodeService::Down
         } else if signs.is_paused {
-            Service::Paused
+            NodeService::Paused
         } else {
-            Service::Running
+            NodeService::Running
         };
     }
 
     // A node that takes no new connection of the exporter still serves the open ones.
     if find_refusal(context, member).is_some() {
-        return Service::Running;
+        return NodeService::Running;
     }
 
     // If so many are silent and no peer misses them, only the exporter may be cut off.
@@ -69,5 +69,5 @@ fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) ->
     let is_seen =
         context.view.count_reachable() > 0 && !(is_unnoticed && context.find_no_majority().is_some());
     let is_confirmed = signs.has_ended || (signs.is_uncovered && is_seen);
-    if is_confirmed { Service::Down } else { Service::Silent }
+    if is_confirmed { NodeService::Down } else { NodeService::Silent }
 }

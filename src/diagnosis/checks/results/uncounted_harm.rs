@@ -33,7 +33,7 @@ static RISKING_CHECKS: [&Check; 9] = [
 static DELAYING_CHECKS: [&Check; 3] = [&node_slow::CHECK, &redirect_storm::CHECK, &shard_overloaded::CHECK];
 
 /// The values of `rediscluster_uncounted_harm`.
-pub enum Harm {
+pub enum UncountedHarm {
     Nothing = 0,
     Delayed = 1,
     AtRisk = 2,
@@ -45,19 +45,19 @@ pub fn find_uncounted_harm(
     impact: &[Impact],
     view: &ClusterView,
     loads: &[NodeLoad],
-) -> Option<Harm> {
+) -> Option<UncountedHarm> {
     let failing = impact.iter().find(|impact| impact.effect == Effect::CommandsFail)?;
     if failing.commands_ratio().unwrap_or(failing.slots_ratio) > 0.0 {
-        return Some(Harm::Nothing);
+        return Some(UncountedHarm::Nothing);
     }
 
     if failing.slots_ratio > 0.0 || is_any_firing(results, &RISKING_CHECKS) {
-        return Some(Harm::AtRisk);
+        return Some(UncountedHarm::AtRisk);
     }
     if is_any_firing(results, &DELAYING_CHECKS) || has_stalled_owner(view, loads) {
-        return Some(Harm::Delayed);
+        return Some(UncountedHarm::Delayed);
     }
-    Some(Harm::Nothing)
+    Some(UncountedHarm::Nothing)
 }
 
 fn is_any_firing(results: &[CheckResult], checks: &[&Check]) -> bool {

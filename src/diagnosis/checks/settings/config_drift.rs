@@ -45,27 +45,27 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 /// Nodes that should have the same value of a setting.
 #[derive(Clone, Copy)]
-enum Scope {
+enum SettingScope {
     Cluster,
     Shard,
     Role,
 }
 
 /// The compared settings. Others that the exporter reads are left out on purpose.
-const SAFETY_SETTINGS: [(&str, Scope); 13] = [
-    ("appendonly", Scope::Role),
-    ("client-output-buffer-limit", Scope::Shard),
-    ("cluster-allow-reads-when-down", Scope::Cluster),
-    ("cluster-node-timeout", Scope::Cluster),
-    ("cluster-replica-validity-factor", Scope::Cluster),
-    ("cluster-require-full-coverage", Scope::Cluster),
-    ("maxmemory", Scope::Shard),
-    ("maxmemory-policy", Scope::Cluster),
-    ("min-replicas-max-lag", Scope::Cluster),
-    ("min-replicas-to-write", Scope::Cluster),
-    ("repl-backlog-size", Scope::Shard),
-    ("repl-timeout", Scope::Cluster),
-    ("stop-writes-on-bgsave-error", Scope::Cluster),
+const SAFETY_SETTINGS: [(&str, SettingScope); 13] = [
+    ("appendonly", SettingScope::Role),
+    ("client-output-buffer-limit", SettingScope::Shard),
+    ("cluster-allow-reads-when-down", SettingScope::Cluster),
+    ("cluster-node-timeout", SettingScope::Cluster),
+    ("cluster-replica-validity-factor", SettingScope::Cluster),
+    ("cluster-require-full-coverage", SettingScope::Cluster),
+    ("maxmemory", SettingScope::Shard),
+    ("maxmemory-policy", SettingScope::Cluster),
+    ("min-replicas-max-lag", SettingScope::Cluster),
+    ("min-replicas-to-write", SettingScope::Cluster),
+    ("repl-backlog-size", SettingScope::Shard),
+    ("repl-timeout", SettingScope::Cluster),
+    ("stop-writes-on-bgsave-error", SettingScope::Cluster),
 ];
 
 /// Those whose default is the same in all versions: a difference always comes from the configuration.
@@ -135,17 +135,17 @@ fn is_sized_by_service(context: &Context<'_>) -> bool {
 }
 
 /// The nodes that should have the same value as this one, by a common name.
-fn group_of(member: &Member, scope: Scope) -> &str {
+fn group_of(member: &Member, scope: SettingScope) -> &str {
     match scope {
-        Scope::Cluster => "",
-        Scope::Shard => &member.shard,
-        Scope::Role if member.is_primary() => "primary",
-        Scope::Role => "replica",
+        SettingScope::Cluster => "",
+        SettingScope::Shard => &member.shard,
+        SettingScope::Role if member.is_primary() => "primary",
+        SettingScope::Role => "replica",
     }
 }
 
 /// Whether two nodes of one group report different texts for a setting. Usually none do, which saves the comparison by value.
-fn differs(context: &Context<'_>, name: &str, scope: Scope) -> bool {
+fn differs(context: &Context<'_>, name: &str, scope: SettingScope) -> bool {
     if context.replying_nodes().filter_map(|node| node.snapshot.setting(name)).all_equal() {
         return false;
     }
@@ -169,7 +169,7 @@ fn nodes_by_value<'a>(nodes: impl Iterator<Item = Node<'a>>, name: &str) -> Node
 
 /// The changes after which all nodes of a group have the same value: that of the shard's primary, else that of most nodes.
 /// `VALUE` stands for one that the reader must choose, as in place of an emergency value.
-fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec<SettingChange<'a>> {
+fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: SettingScope) -> Vec<SettingChange<'a>> {
     let mut groups: BTreeMap<&str, Vec<(&'a Member, String)>> = BTreeMap::new();
     for Node { member, snapshot, .. } in nodes.iter().copied() {
         if let Some(value) = snapshot.setting(name) {
@@ -181,7 +181,7 @@ fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec
     for nodes in groups.values() {
         let mut weighted = Vec::new();
         for (member, value) in nodes {
-            let decides = matches!(scope, Scope::Shard) && member.is_primary();
+            let decides = matches!(scope, SettingScope::Shard) && member.is_primary();
             weighted.push((value, (decides, nodes.iter().filter(|(_, other)| other == value).count())));
         }
 

@@ -8,7 +8,7 @@ const ROLES: [&str; 7] =
     [role::OFF, role::UNREAD, role::RUNNING, role::UNMOVED, role::OUTSIDE, role::UNCOUNTED, role::UNLOCATED];
 
 /// Why a node has wasted memory.
-pub(super) struct Cause<'a> {
+pub(super) struct FragmentationCause<'a> {
     situation: &'static str,
     /// A clause for the details of the finding.
     pub(super) text: String,
@@ -19,7 +19,7 @@ pub(super) struct Cause<'a> {
     pub(super) changes: Vec<SettingChange<'a>>,
 }
 
-impl Cause<'_> {
+impl FragmentationCause<'_> {
     pub(super) fn new(situation: &'static str, text: impl Into<String>, remedy: &'static str) -> Self {
         Self { situation, text: text.into(), remedy, role: None, changes: Vec::new() }
     }

@@ -1,6 +1,6 @@
 //! Why active defragmentation has not closed the gaps between the objects of a node.
 
-use super::cause::Cause;
+use super::cause::FragmentationCause;
 use crate::checks::framework::setting_change::change_on_all;
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::{format_busy, format_byte_rate};
@@ -33,11 +33,11 @@ pub(super) fn is_paused(context: &Context<'_>, node: Node<'_>) -> bool {
 }
 
 /// Explains why a node still has `bytes` of gaps between its objects.
-pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64) -> Cause<'a> {
+pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64) -> FragmentationCause<'a> {
     let gaps = format!("{} of gaps between objects", format_bytes(bytes));
     if let Some(why) = describe_unfit_allocator(node) {
         let remedy = "between objects; this build cannot defragment: fail over, then restart it";
-        return Cause::new("needs_restart", format!("{why}, so {gaps} stay"), remedy);
+        return FragmentationCause::new("needs_restart", format!("{why}, so {gaps} stay"), remedy);
     }
 
     let history = find_history(context, node);
@@ -58,7 +58,7 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
             format_busy(history.paused_share)
         );
         let remedy = "between objects: active defragmentation pauses during saves";
-        return Cause::new("defragmentation_is_paused", text, remedy);
+        return FragmentationCause::new("defragmentation_is_paused", text, remedy);
     }
 
     if is_running || history.is_active || (is_enabled && has_never_had_effect(node, history)) {
@@ -66,18 +66,18 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
     }
 
     match setting {
-        Some("yes") => Cause::new(
+        Some("yes") => FragmentationCause::new(
             "needs_restart",
             format!("active defragmentation is on, but does not run, although {gaps} exceed its thresholds"),
             "between objects; active defragmentation is on, but does not run: fail over, then restart it",
         ),
         Some(_) => {
             let text = format!("active defragmentation is off, so {gaps} stay");
-            Cause::new("gaps_between_objects", text, HELPS).with_role(role::OFF)
+            FragmentationCause::new("gaps_between_objects", text, HELPS).with_role(role::OFF)
         }
         None => {
             let text = format!("active defragmentation is off, or its thresholds are above the {gaps}");
-            Cause::new("gaps_between_objects", text, HELPS).with_role(role::UNREAD)
+            FragmentationCause::new("gaps_between_objects", text, HELPS).with_role(role::UNREAD)
         }
     }
 }
@@ -106,7 +106,7 @@ struct DefragmentationThreshold {
 
 /// Names the thresholds that the gaps do not reach. The steps lower them to their defaults, or to about a tenth of the gaps if that
 /// is less, because defragmentation stops at these thresholds, too.
-fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
+fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<FragmentationCause<'a>> {
     let bytes = node.amount("allocator_frag_bytes");
     let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
     let thresholds = [
@@ -140,13 +140,18 @@ fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
     let names = names.join(" and ");
     let text = format!("active defragmentation is on, but does not run, because {gaps} are below {names}");
     let remedy = "between objects: active defragmentation is on, but does not run below its threshold";
-    let mut cause = Cause::new("gaps_between_objects", text, remedy);
+    let mut cause = FragmentationCause::new("gaps_between_objects", text, remedy);
     cause.changes = changes;
     Some(cause)
 }
 
 /// Explains the gaps of a node whose active defragmentation runs: it has no effect, is closing them, or is too slow.
-fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: &str) -> Cause<'a> {
+fn explain_work<'a>(
+    node: Node<'a>,
+    history: Defragmentation,
+    bytes: u64,
+    gaps: &str,
+) -> FragmentationCause<'a> {
     let is_slow =
         |work: &DefragmentationWork| work.closed / work.seconds * MAX_HALVING_SECONDS < bytes as f64 / 2.0;
     let slow = history.work.filter(is_slow);
@@ -156,7 +161,7 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
             gaps.trim_end_matches(" between objects")
         );
         let remedy = "between objects; active defragmentation has no effect: fail over, then restart it";
-        return Cause::new("needs_restart", text, remedy).with_role(role::UNMOVED);
+        return FragmentationCause::new("needs_restart", text, remedy).with_role(role::UNMOVED);
     }
 
     // Between two passes, the server reports no effort.
@@ -169,7 +174,7 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
     let Some(work) = slow else {
         let speed = history.work.map(|work| format!(" at {}", format_byte_rate(work.closed / work.seconds)));
         let text = format!("{runs}, and is closing {gaps}{}", speed.unwrap_or_default());
-        return Cause::new("gaps_between_objects", text, REDUCES).with_role(role::RUNNING);
+        return FragmentationCause::new("gaps_between_objects", text, REDUCES).with_role(role::RUNNING);
     };
 
     let text = format!(
@@ -182,10 +187,10 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
     let can_raise_effort =
         node.snapshot.unsigned_setting(MIN_EFFORT).is_some_and(|percent| percent < FULL_EFFORT);
     if has_full_effort || !can_raise_effort {
-        return Cause::new("gaps_between_objects", text, remedy).with_role(role::RUNNING);
+        return FragmentationCause::new("gaps_between_objects", text, remedy).with_role(role::RUNNING);
     }
 
-    let mut cause = Cause::new("defragmentation_is_too_slow", text, remedy);
+    let mut cause = FragmentationCause::new("defragmentation_is_too_slow", text, remedy);
     cause.changes = change_on_all(&[node], MIN_EFFORT, FULL_EFFORT);
     cause
 }

@@ -1,6 +1,6 @@
 //! Where the memory is that a node holds in addition to its used memory, and the cause for each place.
 
-use super::cause::Cause;
+use super::cause::FragmentationCause;
 use super::gaps::explain_gaps;
 use crate::checks::framework::setting_change::SettingChange;
 use crate::checks::prelude::*;
@@ -60,11 +60,11 @@ impl WastedMemory {
     }
 
     /// The cause of the largest part.
-    pub(super) fn find_cause<'a>(&self, context: &Context<'_>, node: Node<'a>) -> Cause<'a> {
+    pub(super) fn find_cause<'a>(&self, context: &Context<'_>, node: Node<'a>) -> FragmentationCause<'a> {
         if !self.is_located() {
             let text =
                 "the server does not report whether gaps between objects or free pages hold the memory";
-            return Cause::new("needs_restart", text, "where, the server does not tell")
+            return FragmentationCause::new("needs_restart", text, "where, the server does not tell")
                 .with_role(role::UNLOCATED);
         }
 
@@ -96,18 +96,18 @@ impl WastedMemory {
         String::new()
     }
 
-    fn explain_foreign_memory<'a>(&self, context: &Context<'_>, node: Node<'_>) -> Cause<'a> {
+    fn explain_foreign_memory<'a>(&self, context: &Context<'_>, node: Node<'_>) -> FragmentationCause<'a> {
         let bytes = format_bytes(self.measure_foreign());
         let remedy = "outside the allocator: fail over, then restart it";
         if self.outside_allocator >= self.not_counted {
             let users = list_outside_users(context, node);
             let text =
                 format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them");
-            return Cause::new("needs_restart", text, remedy).with_role(role::OUTSIDE);
+            return FragmentationCause::new("needs_restart", text, remedy).with_role(role::OUTSIDE);
         }
 
         let text = format!("scripts, modules or TLS have allocated {bytes} that the server does not count");
-        Cause::new("needs_restart", text, remedy).with_role(role::UNCOUNTED)
+        FragmentationCause::new("needs_restart", text, remedy).with_role(role::UNCOUNTED)
     }
 }
 
@@ -144,9 +144,10 @@ fn describe_removal(node: Node<'_>, peak: u64) -> String {
     format!(", probably because keys {how}")
 }
 
-fn explain_free_pages(node: Node<'_>, bytes: u64) -> Cause<'_> {
+fn explain_free_pages(node: Node<'_>, bytes: u64) -> FragmentationCause<'_> {
     let text = format!("the allocator has not returned {} of free pages to the host", format_bytes(bytes));
-    let mut cause = Cause::new("free_pages", text, "in pages that the allocator keeps: MEMORY PURGE helps");
+    let mut cause =
+        FragmentationCause::new("free_pages", text, "in pages that the allocator keeps: MEMORY PURGE helps");
 
     if node.setting(BACKGROUND_THREAD) == Some("no") {
         cause.text += &format!(", because {BACKGROUND_THREAD} is off");

@@ -9,13 +9,13 @@ use rce_trackers::bus_counters::BusCounter;
 use rce_trackers::counter_rates::Counter;
 
 /// The reason in the second sentence of a finding, and the situation with its steps.
-pub(super) struct Cause {
+pub(super) struct GossipCause {
     pub(super) words: String,
     pub(super) situation: &'static str,
 }
 
 #[derive(Clone, Copy)]
-enum Kind {
+enum MessageKind {
     Modules,
     SentMeets,
     ReceivedMeets,
@@ -31,9 +31,9 @@ enum Kind {
 
 /// Finds the cause that explains most of the bus messages of a node.
 /// `rate` are the messages per second of the node, and `bound` those that a stable cluster explains.
-pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound: f64) -> Cause {
+pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound: f64) -> GossipCause {
     if rate <= bound {
-        return Cause { words: describe_regular_pings(context), situation: "regular_pings" };
+        return GossipCause { words: describe_regular_pings(context), situation: "regular_pings" };
     }
 
     let largest = count_by_kind(context, node, bound).into_iter().max_by(|(_, a), (_, b)| a.total_cmp(b));
@@ -41,11 +41,11 @@ pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound
         Some((kind, _)) => describe(context, node, kind),
         None => ("it sends messages of a kind that the exporter does not know".into(), "unknown_messages"),
     };
-    Cause { words, situation }
+    GossipCause { words, situation }
 }
 
 /// The additional messages per second that each kind explains.
-fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(Kind, f64); 11] {
+fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(MessageKind, f64); 11] {
     use BusCounter::*;
     let rates = context.history.counter_rates.get(node.index).copied().unwrap_or_default();
     let rate = |counter| rates.bus.get(counter);
@@ -54,46 +54,52 @@ fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(Kind, f
     let requests = rate(Pings) + rate(Meets);
 
     [
-        (Kind::AnsweredPings, requests.min(rate(ReceivedPongs)) - usual_pings - 2.0 * rate(Meets)),
-        (Kind::ReceivedPings, rate(ReceivedPings) - usual_pings),
-        (Kind::UnansweredPings, requests - rate(ReceivedPongs)),
-        (Kind::Announcements, rate(Pongs) - rate(ReceivedPings) - rate(ReceivedMeets)),
-        (Kind::Modules, rate(ModuleMessages)),
-        (Kind::Updates, rate(Updates)),
+        (MessageKind::AnsweredPings, requests.min(rate(ReceivedPongs)) - usual_pings - 2.0 * rate(Meets)),
+        (MessageKind::ReceivedPings, rate(ReceivedPings) - usual_pings),
+        (MessageKind::UnansweredPings, requests - rate(ReceivedPongs)),
+        (MessageKind::Announcements, rate(Pongs) - rate(ReceivedPings) - rate(ReceivedMeets)),
+        (MessageKind::Modules, rate(ModuleMessages)),
+        (MessageKind::Updates, rate(Updates)),
         // Each of these brings about one ping or pong with it, and must outrank that.
-        (Kind::Fails, 2.0 * rate(Fails)),
-        (Kind::Elections, 2.0 * votes),
-        (Kind::SentMeets, 2.0 * rate(Meets)),
-        (Kind::ReceivedMeets, 2.0 * rate(ReceivedMeets)),
-        (Kind::ClosedLinks, 2.0 * rate(ClosedLinks)),
+        (MessageKind::Fails, 2.0 * rate(Fails)),
+        (MessageKind::Elections, 2.0 * votes),
+        (MessageKind::SentMeets, 2.0 * rate(Meets)),
+        (MessageKind::ReceivedMeets, 2.0 * rate(ReceivedMeets)),
+        (MessageKind::ClosedLinks, 2.0 * rate(ClosedLinks)),
     ]
 }
 
-fn describe(context: &Context<'_>, node: Node<'_>, kind: Kind) -> (String, &'static str) {
+fn describe(context: &Context<'_>, node: Node<'_>, kind: MessageKind) -> (String, &'static str) {
     let (words, situation) = match kind {
-        Kind::Modules => ("a module sends its own messages over the bus", "module_messages"),
-        Kind::SentMeets => ("it runs CLUSTER MEET in a loop", "meet_in_a_loop"),
-        Kind::ReceivedMeets => {
+        MessageKind::Modules => ("a module sends its own messages over the bus", "module_messages"),
+        MessageKind::SentMeets => ("it runs CLUSTER MEET in a loop", "meet_in_a_loop"),
+        MessageKind::ReceivedMeets => {
             let sender = find_meeting_node(context).map_or("another node", |sender| &*sender.label);
             return (format!("{sender} runs CLUSTER MEET with its address in a loop"), "meet_in_a_loop");
         }
-        Kind::Fails => ("nodes fail and return again and again (FAIL messages)", "topology_keeps_changing"),
-        Kind::Elections => ("failover elections are repeated", "elections_repeat"),
-        Kind::Updates => ("a peer keeps announcing outdated slots (UPDATE messages)", "peer_is_outdated"),
-        Kind::Announcements => ("it keeps announcing changes of its slots or role", "node_is_reconfigured"),
-        Kind::ClosedLinks => {
+        MessageKind::Fails => {
+            ("nodes fail and return again and again (FAIL messages)", "topology_keeps_changing")
+        }
+        MessageKind::Elections => ("failover elections are repeated", "elections_repeat"),
+        MessageKind::Updates => {
+            ("a peer keeps announcing outdated slots (UPDATE messages)", "peer_is_outdated")
+        }
+        MessageKind::Announcements => {
+            ("it keeps announcing changes of its slots or role", "node_is_reconfigured")
+        }
+        MessageKind::ClosedLinks => {
             ("it closes full links at cluster-link-sendbuf-limit, and connects again", "links_overflow")
         }
-        Kind::UnansweredPings => (&*describe_unanswered_pings(context, node), "connections_fail"),
-        Kind::AnsweredPings => (
+        MessageKind::UnansweredPings => (&*describe_unanswered_pings(context, node), "connections_fail"),
+        MessageKind::AnsweredPings => (
             "it pings its peers too often: its links are cut and opened again, or it has a low cluster-node-timeout or \
              cluster-ping-interval",
             "pings_are_frequent",
         ),
-        Kind::ReceivedPings if has_closed_links(context) => {
+        MessageKind::ReceivedPings if has_closed_links(context) => {
             ("peers close full links at cluster-link-sendbuf-limit, and connect again", "links_overflow")
         }
-        Kind::ReceivedPings => (
+        MessageKind::ReceivedPings => (
             "other nodes ping it too often: their links are cut and opened again, or they have a low cluster-node-timeout \
              or cluster-ping-interval",
             "pings_are_frequent",

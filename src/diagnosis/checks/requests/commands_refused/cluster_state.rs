@@ -17,7 +17,7 @@ use rce_cluster::model::impact::Effect;
 
 /// Why a primary reports `cluster_state:fail`, as far as its replies show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Reason {
+enum FailStateReason {
     CutOff,
     SlotsMissing,
     ClockSetBack,
@@ -26,7 +26,7 @@ enum Reason {
     Unknown,
 }
 
-impl Reason {
+impl FailStateReason {
     /// The situation in the runbook.
     fn situation(self) -> &'static str {
         match self {
@@ -73,15 +73,15 @@ pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String>
 }
 
 /// Applies the rules of the servers to the node table of a primary.
-fn find_reason(context: &Context<'_>, primary: &Member) -> Reason {
-    let Some(own) = primary.cluster_nodes() else { return Reason::Unknown };
+fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
+    let Some(own) = primary.cluster_nodes() else { return FailStateReason::Unknown };
     let voters = own.table.rows.iter().filter(|row| row.is_voting_primary());
     let reachable = voters.clone().filter(|row| !row.is_flagged()).count();
     if reachable * 2 <= voters.count() {
-        return Reason::CutOff;
+        return FailStateReason::CutOff;
     }
     if !find_missing_slots(primary).is_empty() {
-        return Reason::SlotsMissing;
+        return FailStateReason::SlotsMissing;
     }
 
     let failure = context.history.state_failures.get(&primary.id);
@@ -90,14 +90,14 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> Reason {
     if cause_seen_at
         .is_some_and(|at| (f64::EPSILON..REJOIN_SECONDS).contains(&context.view.polled_at.seconds_since(at)))
     {
-        return Reason::CutOff;
+        return FailStateReason::CutOff;
     }
 
     let waited = failure.map_or(0.0, |failure| context.view.polled_at.seconds_since(failure.since));
     if waited >= REJOIN_SECONDS || seconds_until_start(context, primary).is_some() {
-        return Reason::ClockSetBack;
+        return FailStateReason::ClockSetBack;
     }
-    Reason::Waiting
+    FailStateReason::Waiting
 }
 
 /// The slots for which a primary refuses all commands: those without an owner in its node table, or with one flagged FAIL.
@@ -114,7 +114,7 @@ fn seconds_until_start(context: &Context<'_>, member: &Member) -> Option<f64> {
     (uptime < 0.0).then_some(-uptime)
 }
 
-fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) -> Finding {
+fn build_finding(context: &Context<'_>, reason: FailStateReason, refusing: &[&Member]) -> Finding {
     let (code, description) = reason.describe();
     let refused = if refusing.iter().all(|primary| context.view.find_signs(primary).allows_reads) {
         "all writes"
@@ -140,7 +140,7 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     let details = format!("Likely cause: {description}{duration}.{way_out}");
     // Checks that name the cause of these two may concern other shards.
     let subject = match reason {
-        Reason::CutOff | Reason::SlotsMissing => Subject::cluster(),
+        FailStateReason::CutOff | FailStateReason::SlotsMissing => Subject::cluster(),
         _ => Subject::nodes(refusing),
     };
 
@@ -156,11 +156,14 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         .with_map("refused", [("CLUSTERDOWN", refused)])
         .with_list("primaries", refusing)
         .with_list("replicas_that_could_take_over", promotable)
-        .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then(|| missing.clone()))
+        .with_optional_evidence(
+            "missing_slots",
+            (reason == FailStateReason::SlotsMissing).then(|| missing.clone()),
+        )
         .with_optional_evidence("time_to_wait", wait.map(Seconds));
 
     let finding = match reason {
-        Reason::SlotsMissing => explain_by_import(context, refusing, &missing, finding),
+        FailStateReason::SlotsMissing => explain_by_import(context, refusing, &missing, finding),
         _ => finding,
     };
 

@@ -13,7 +13,7 @@ use rce_cluster::model::server_version::ServerVersion;
 const NOT_LOADED: &str = "not loaded";
 
 /// A node, with the version of each of its modules by name.
-type Loaded<'a> = (Node<'a>, BTreeMap<&'a str, &'a str>);
+type NodeModules<'a> = (Node<'a>, BTreeMap<&'a str, &'a str>);
 
 /// The finding about the modules of `sources` that are not the same on all `nodes`.
 pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Finding> {
@@ -38,8 +38,9 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
             continue;
         }
 
-        let number =
-            |(_, modules): &Loaded<'_>| modules.get(name).map(|version| (version.len(), version.to_string()));
+        let number = |(_, modules): &NodeModules<'_>| {
+            modules.get(name).map(|version| (version.len(), version.to_string()))
+        };
         let newest = all.iter().map(number).max()?;
         lacking.extend(all.iter().filter(|loaded| number(loaded) != newest).map(|(node, _)| *node));
 
@@ -60,17 +61,17 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     Some(finding)
 }
 
-fn read_modules(node: Node<'_>) -> Option<Loaded<'_>> {
+fn read_modules(node: Node<'_>) -> Option<NodeModules<'_>> {
     Some((node, node.read_modules()?))
 }
 
 /// Whether a module differs only because the versions of the servers do.
-fn is_part_of_upgrade(name: &str, all: &[Loaded<'_>]) -> bool {
+fn is_part_of_upgrade(name: &str, all: &[NodeModules<'_>]) -> bool {
     let by_server = group_by(all, |(node, _)| node.version());
     if !by_server.values().all(|same| same.iter().map(|(_, modules)| modules.get(name)).all_equal()) {
         return false;
     }
-    let server = |(node, _): &Loaded<'_>| node.snapshot.server_version()?.parse::<ServerVersion>().ok();
+    let server = |(node, _): &NodeModules<'_>| node.snapshot.server_version()?.parse::<ServerVersion>().ok();
     let (with, without): (Vec<_>, Vec<_>) = all.iter().partition(|(_, modules)| modules.contains_key(name));
     BUILT_IN_MODULES.contains(&name)
         || without.into_iter().map(server).max() < with.into_iter().map(server).min()
