@@ -33,7 +33,7 @@ pub use framework::paste_use::{Clearing, ClusterStateUse, Reads};
 pub(crate) use framework::prelude;
 pub use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
 pub use framework::row::{
-    AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, RequiredReplies, Symptom,
+    AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, RequiredReplies, Symptom, UncountedHarm,
 };
 pub use framework::source::Source;
 pub use memory::compute_fragmentation_limit;
@@ -47,7 +47,7 @@ pub use results::inhibition::{
     AlertLabels, MAX_INHERITED_AGE, find_group_interval, list_causes_first, list_inhibiting_checks,
 };
 pub use results::notes::notes;
-pub use results::uncounted_harm::{UncountedHarm, find_uncounted_harm};
+pub use results::uncounted_harm::find_uncounted_harm;
 
 // The checks for which `paste`, or a group of findings, has code of its own.
 pub use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;

@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
         is_clear_a_guess: |view| view.owners().any(|owner| view.hostname_of(owner).is_some()),
     }),
     hurts_clients: true,
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 /// The note about names that the exporter has never resolved.

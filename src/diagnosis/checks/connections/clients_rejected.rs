@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_counters(evaluate_node),
     hurts_clients: true,
     metrics: &["node_clients_evicted_total", "node_client_output_buffer_disconnections_total"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -33,6 +33,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     alerting.inhibits: &["clients_near_limit", "cert_expiring"],
     limits: &["monitoring_connections_per_second"],
     metrics: &["node_connect_up"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 /// Open files that the steps allow a server next to those of its clients.

@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     alerting.expires: true,
     limits: &["failover_traffic_ratio", "failover_traffic_seconds"],
     metrics: &["failover_traffic_ratio"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -11,6 +11,7 @@ pub(in crate::checks) use super::remembered::Remembered::{NeverSeen, Seen};
 pub(in crate::checks) use super::row::check;
 pub(in crate::checks) use crate::checks::{
     Check, Clearing, ClusterStateUse, Context, ExtraQuery, Reads, RequiredReplies, Source, Symptom,
+    UncountedHarm,
 };
 pub(in crate::checks) use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};
 pub(in crate::checks) use rce_cluster::model::cluster_view::{ClusterView, Member};

@@ -55,6 +55,9 @@ pub struct Check {
     /// Whether commands of clients fail or wait while it fires. Among checks of one priority, these come first.
     #[doc(hidden)]
     pub hurts_clients: bool,
+    /// What happens to requests while it fires, even if none is known to fail.
+    #[doc(hidden)]
+    pub uncounted_harm: UncountedHarm,
     #[doc(hidden)]
     pub causes: CauseRules,
     #[doc(hidden)]
@@ -188,6 +191,16 @@ pub enum Symptom {
     /// A replica lacks data. Forks and syncs follow from that.
     Replication,
     Other,
+}
+
+/// Harm to clients that the share of failed requests lacks: the values of `rediscluster_uncounted_harm`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UncountedHarm {
+    Nothing = 0,
+    /// Requests wait.
+    Delayed = 1,
+    /// Requests may fail, or their writes may be lost.
+    AtRisk = 2,
 }
 
 /// A query that polls send only for some checks.
@@ -341,6 +354,7 @@ macro_rules! check {
                 required_replies: RequiredReplies::AnyNode,
                 sources: &[],
                 hurts_clients: matches!($severity, Severity::P1),
+                uncounted_harm: $crate::checks::framework::row::UncountedHarm::Nothing,
                 causes: $crate::checks::framework::row::CauseRules::DEFAULT,
                 alerting: $crate::checks::framework::row::AlertRules::DEFAULT,
                 steps: $crate::checks::framework::row::StepRules::DEFAULT,

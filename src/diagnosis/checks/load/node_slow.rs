@@ -39,6 +39,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     causes.symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "node_response_critical_seconds", "slow_reply_seconds", "slow_replies_ratio", "stalled_ratio"],
     metrics: &["node_response_seconds", "node_stalls_total"],
+    uncounted_harm: UncountedHarm::Delayed,
 };
 
 /// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     causes.symptom: Symptom::Slowness,
     limits: &["slow_reply_seconds", "busy_ratio"],
     metrics: &["node_busy_ratio", "node_response_seconds"],
+    uncounted_harm: UncountedHarm::Delayed,
 };
 
 /// Share of the replies that must be slow.

@@ -43,6 +43,7 @@ pub static CHECK: Check = check! {
     limits: &["failed_requests_critical_ratio", "fallen_requests_ratio"],
     metrics: &["node_errors_total", "node_cluster_state_ok"],
     alerting.shares_page_with: Some("memory_exhaustion"),
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hurts_clients: true,
     limits: &["redirects_per_second"],
     metrics: &["node_errors_total"],
+    uncounted_harm: UncountedHarm::Delayed,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -39,6 +39,7 @@ pub(in crate::checks) static CHECK: Check = check! {
         "ignored_error_commands",
     ],
     metrics: &["node_requests_failed_total", "node_requests_total"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

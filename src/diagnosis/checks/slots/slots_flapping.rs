@@ -27,6 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     steps.shares_steps_of: Some("node_stalled"),
     causes.symptom: Symptom::Slowness,
     metrics: &["slots_unserved_seconds_total"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 const MIN_GAPS: usize = 3;

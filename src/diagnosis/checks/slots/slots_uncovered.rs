@@ -51,6 +51,7 @@ pub static CHECK: Check = check! {
     causes.reports_failed_nodes: true,
     alerting.follows_shard_alias: true,
     metrics: &["slots_uncovered"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 /// A shard that needs a rare repair keeps its own steps.

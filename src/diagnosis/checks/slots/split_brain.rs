@@ -36,6 +36,7 @@ pub static CHECK: Check = check! {
     causes.reports_failed_nodes: true,
     limits: &["split_brain_polls"],
     metrics: &["slots_contested"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
