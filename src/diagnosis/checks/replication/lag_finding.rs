@@ -1,6 +1,6 @@
 //! What the findings of both checks of the lag have in common: the cause, whether the lag grows, and what that leads to.
 
-use super::lag_causes::{LagCause, explain_lag, have_writes_risen};
+use super::lag_causes::{LagCause, LagExplanation, explain_lag, have_writes_risen};
 use super::lagging_replica::LaggingReplica;
 use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_roles_for_load, with_slow_clients};
 use crate::checks::prelude::*;

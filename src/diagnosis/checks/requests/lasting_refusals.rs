@@ -51,8 +51,9 @@ fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<LastingRefusal
 /// Why the check cannot be clear: a node has refused requests since the exporter first measured them.
 pub(super) fn find_refusals_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let node = context.replying_nodes().find(|node| {
-        find_refusals(context, *node)
-            .is_some_and(|(.., since)| may_be_older(context, since.minus(context.interval * 2)))
+        find_refusals(context, *node).is_some_and(|LastingRefusals { since, .. }| {
+            may_be_older(context, since.minus(context.interval * 2))
+        })
     })?;
     Some(format!("{node} refuses requests, and it is not known since when"))
 }

@@ -4,7 +4,7 @@
 //! target at a time, and only while it writes no RDB file: others wait, and receive nothing either. Migrations that follow each
 //! other look like one that fails and starts again and again.
 
-use super::StalledSlots;
+use super::{MigrationEnds, StalledSlots};
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::migrations::long_migrations::measure_migration;
 use crate::checks::prelude::*;
