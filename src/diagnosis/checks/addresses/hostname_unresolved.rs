@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
         is_clear_a_guess: |view| view.owners().any(|owner| view.hostname_of(owner).is_some()),
     }),
     hurts_clients: true,
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 /// The note about names that the exporter has never resolved.
@@ -31,17 +32,22 @@ pub(in crate::checks) fn note_unresolved(context: &Context<'_>) -> Option<Note> 
 
 fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
     let resolved_names = &context.history.resolved_names;
-    resolved_names.values().find(|resolves| !**resolves)?;
+    if resolved_names.values().all(|resolves| *resolves) {
+        return None;
+    }
+
     let mut endpoints = context.view.named_endpoints();
     endpoints.retain(|(owner, name)| {
         resolved_names.get(*name) == Some(&false)
             && matches!(followed_directions(context, owner.id), Seen { .. }) == has_worked
     });
     let (_, name) = endpoints.first()?;
+
     let slots = SlotSet::union_of(endpoints.iter().map(|(owner, _)| &owner.slots));
     let count = format_count(slots.len(), "slot");
     let headline = format!("Clients of {count} are sent to host names that the exporter cannot resolve.");
     let details = format!("One of these names is {name}.");
+
     let finding = Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .with_word("HOSTNAME", quote_for_shell(name))

@@ -38,7 +38,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a node that rejected the exporter's own connection.
 fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Finding> {
-    let error = member.query_error().filter(|_| member.error_cause() == Some(ErrorCause::ConnectionLimit))?;
+    let error = member.query_error()?;
+    if member.error_cause() != Some(ErrorCause::ConnectionLimit) {
+        return None;
+    }
+
     let headline =
         format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
     let finding = Finding::new(Subject::node(member), headline)
@@ -77,9 +81,13 @@ pub(super) fn estimate_maxclients(context: &Context<'_>, member: &Member) -> u64
 /// Connections per second that a node has rejected since the previous poll, without the exporter's own.
 fn measure_rejections(context: &Context<'_>, node: Node<'_>) -> Option<f64> {
     let rejected = context.rate_since_last_reply(node, "rejected_connections")?;
+    if !node.snapshot.has_failed_probe() {
+        return Some(rejected.max(0.0));
+    }
+
     let own =
         context.previous.rate(node.index, node.snapshot, |snapshot| Some(snapshot.exporter_connections));
-    Some((rejected - own.filter(|_| node.snapshot.has_failed_probe()).unwrap_or(0.0)).max(0.0))
+    Some((rejected - own.unwrap_or(0.0)).max(0.0))
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
@@ -88,18 +96,22 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report its connections"));
     };
-    let (share, allowed) = (in_use as f64 / limit as f64, context.limits.clients_ratio);
+
+    let share = in_use as f64 / limit as f64;
+    let allowed = context.limits.clients_ratio;
     let rejected = measure_rejections(context, node);
     let is_near = share > allowed;
-    match rejected {
-        Some(rejected) if !is_near && rejected <= 0.0 => return Clear,
-        None if !is_near => {
+    if !is_near {
+        let Some(rejected) = rejected else {
             return Unknown(format!(
                 "rejected connections of {node} cannot be compared with an earlier poll"
             ));
+        };
+        if rejected <= 0.0 {
+            return Clear;
         }
-        _ => {}
     }
+
     let mut headline =
         format!("{in_use} of {limit} connections of {node} are in use ({:.0} %)", share * 100.0);
     if let Some(rejected) = rejected.filter(|rejected| *rejected > 0.0) {
@@ -117,6 +129,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             details += &format!(" {count} of them are {what}.");
         }
     }
+
     let is_harmless = rejected.is_none_or(|rejected| rejected <= 0.0) && in_use < limit;
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
@@ -131,6 +144,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("replicas", Count(replicas))
         .with_evidence("bus_links", Count(bus))
         .with_optional_evidence("rejected", rejected.map(PerSecond));
+
     if is_at_connection_limit(context, node.member) {
         return describe_full_node(context, finding, node.member).into();
     }

@@ -13,6 +13,7 @@ use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::finding::{NodeGroup, Planning};
 use rce_cluster::model::formats::join_first;
+use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::is_claimant;
 use rce_trackers::failover::Failover;
 
@@ -39,39 +40,49 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
         .is_some_and(|old| away.contains(old))
 }
 
+/// A failover whose old primary replies again.
+struct EndedOutage<'a> {
+    at: MonotonicTime,
+    old_primary: &'a Member,
+    finding: &'a mut Finding,
+}
+
 /// The failovers of one outage stay one problem when their old primaries are back. The steps look for the cause on the first of them.
 fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
-    let (view, mut failovers) = (context.view, Vec::new());
+    let view = context.view;
+    let mut failovers = Vec::new();
     for finding in findings.iter_mut().filter(|it| it.group.is_none()) {
         let Some((label, at)) = finding.after_failure.clone() else { continue };
-        failovers
-            .extend(view.member_by_label(&label).filter(|old| old.is_up()).map(|old| (at, old, finding)));
+        if let Some(old_primary) = view.member_by_label(&label)
+            && old_primary.is_up()
+        {
+            failovers.push(EndedOutage { at, old_primary, finding });
+        }
     }
-    failovers.sort_by_key(|(at, _, finding)| (finding.situation, *at));
+
+    failovers.sort_by_key(|it| (it.finding.situation, it.at));
     let max_gap = context.node_timeout().max(context.interval.as_secs_f64() * 1.5);
-    let batches = failovers.chunk_by_mut(|(at, _, one), (next_at, _, next)| {
-        one.situation == next.situation && next_at.seconds_since(*at) <= max_gap
+    let batches = failovers.chunk_by_mut(|one, next| {
+        one.finding.situation == next.finding.situation && next.at.seconds_since(one.at) <= max_gap
     });
+
     for batch in batches.filter(|batch| batch.len() > 1) {
-        let old = batch.iter().map(|(_, old, _)| *old).collect_vec();
-        let (name, when) = (format!("{} shards", old.len()), view.format_time(batch[0].0));
+        let old = batch.iter().map(|it| it.old_primary).collect_vec();
+        let name = format!("{} shards", old.len());
+        let when = view.format_time(batch[0].at);
         let title = format!("Failovers in {name}");
         let headline = format!("{title} at {when}.");
         let details =
             format!("Replicas took over from {}, which replied again afterwards.", join_first(&old, 4));
+
         let group = NodeGroup {
             nodes: old.iter().map(|node| node.id).collect(),
             name,
             title,
             ..NodeGroup::default()
         };
-        Finding::join(
-            batch.iter_mut().map(|(.., finding)| &mut **finding).collect(),
-            group,
-            &headline,
-            &details,
-            view,
-        );
+        let findings = batch.iter_mut().map(|it| &mut *it.finding).collect();
+        Finding::join(findings, group, &headline, &details, view);
     }
 }
 
@@ -82,7 +93,8 @@ const MAX_PLANNED_HANDOVERS: usize = 2;
 const MAX_STOP_DELAY: f64 = 60.0;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let (failovers, now) = (&context.history.failovers, context.view.polled_at);
+    let failovers = &context.history.failovers;
+    let now = context.view.polled_at;
     if context.is_first_poll() {
         return Unknown("the first poll shows no change".to_owned());
     }
@@ -104,6 +116,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
         .with_evidence("at", context.time(last.seen_at))
         .with_evidence("uncovered", Seconds(last.uncovered_seconds))
         .with_evidence("failovers", Count(all.len() as u64));
+
     if let Some(failover) = all.iter().rfind(|it| !it.is_handover && it.awaited_node.is_none()) {
         if *failover != last {
             finding = finding
@@ -118,6 +131,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
         }
         return Some(choose_steps(context, finding, failover));
     }
+
     if all.iter().any(|failover| !failover.is_handover) {
         return Some(Finding { planning: Planning::Undecided, ..finding.in_situation("may_be_handover") });
     }
@@ -156,6 +170,7 @@ fn write_details(context: &Context<'_>, failover: &Failover) -> String {
     } else {
         "Its slots had a live owner in every poll".to_owned()
     };
+
     let restarts = Restarts::new(find_restarts(context, failover));
     let stall = find_explaining_stall(context, failover);
     let mut text = match restarts {
@@ -163,15 +178,18 @@ fn write_details(context: &Context<'_>, failover: &Failover) -> String {
             format!("{impact}. Then {}.", restarts.describe_without_cause())
         }
         Some(restarts) => {
-            let (cause, process) = (restarts.describe(), restarts.describe_process());
+            let cause = restarts.describe();
+            let process = restarts.describe_process();
             format!("{impact}. {cause}.{process}")
         }
         None => {
-            let work = describe_last_work(context, failover).filter(|_| stall.is_none());
+            let work = if stall.is_none() { describe_last_work(context, failover) } else { None };
             format!("{impact}.{}", work.unwrap_or_default())
         }
     };
-    text.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    if let Some(stall) = stall {
+        text += &format!(" {}.", stall.describe());
+    }
     text
 }
 
@@ -216,6 +234,7 @@ fn was_requested(context: &Context<'_>, failover: &Failover) -> bool {
 fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover) -> Finding {
     let new = context.view.member_by_label(&failover.new_primary);
     finding = finding.with_nodes(role::PRIMARY, new);
+
     let all = find_restarts(context, failover);
     let is_back = all.iter().all(|it| context.view.member(it.node).is_some_and(|old| old.info().is_some()));
     if let Some(restarts) = Restarts::new(all) {
@@ -227,19 +246,19 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
             return restarts.add_steps(context, finding);
         }
     }
+
     let old = context.view.member_by_label(&failover.old_primary);
     // The state files of 0.4.0 have only the seconds.
     let has_replied = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
     let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
     let is_explained = !has_kept_replying && find_explaining_stall(context, failover).is_some();
+
+    let situation = if has_kept_replying { "old_primary_kept_replying" } else { "old_primary_did_not_reply" };
+    let is_old_gone = old.is_none_or(|old| !old.is_up() && !old.has_its_address());
     finding
-        .in_situation(if has_kept_replying {
-            "old_primary_kept_replying"
-        } else {
-            "old_primary_did_not_reply"
-        })
+        .in_situation(situation)
         .with_nodes("STOPPED", old.filter(|old| !old.is_up()))
-        .with_nodes("HEIR", new.filter(|_| old.is_none_or(|old| !old.is_up() && !old.has_its_address())))
+        .with_nodes("HEIR", if is_old_gone { new } else { None })
         .with_nodes("BLOCKED", old.filter(|old| old.is_up() && is_explained))
         .with_nodes(role::RUNNING, old.filter(|old| old.is_up() && !is_explained))
 }

@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     alerting.expires: true,
     limits: &["failover_traffic_ratio", "failover_traffic_seconds"],
     metrics: &["failover_traffic_ratio"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -32,13 +33,15 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Finding> {
-    let (new, ratio) = (context.view.member(traffic.new_primary)?, traffic.ratio()?);
+    let new = context.view.member(traffic.new_primary)?;
+    let ratio = traffic.ratio()?;
     let headline = format!(
         "{new} was promoted at {}, and {:.0} % of the shard's commands are still missing.",
         context.view.format_time(traffic.promoted_at),
         (1.0 - ratio) * 100.0
     );
-    let listed = traffic.clients.clone().filter(|_| traffic.is_redirected());
+
+    let listed = if traffic.is_redirected() { traffic.clients.clone() } else { None };
     let clients = listed.clone().and_then(Result::ok).filter(|clients| clients.count > 0);
 
     let mut details = String::new();
@@ -50,6 +53,7 @@ fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Fin
         };
         details = format!("{who} commands to the old primary {}.", traffic.old_label);
     }
+
     let finding = Finding::new(Subject::shard(&new.shard), headline)
         .with_details(details)
         .with_magnitude((1.0 - ratio) * traffic.before)

@@ -31,7 +31,9 @@ pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &
     // A node that has just been demoted still reports that it is a primary.
     let reports_link =
         replica.replication().is_some_and(|own| own.link.is_some() || own.role == Role::Primary);
-    match (check_promotion(context.view, replica), link_down_reason(replica).filter(|_| primary.is_up())) {
+    let link_down = if primary.is_up() { link_down_reason(replica) } else { None };
+
+    match (check_promotion(context.view, replica), link_down) {
         (Promotion::Possible, _) if !reports_link => Promotion::Unknown,
         (Promotion::Possible, Some(why)) => {
             Promotion::Blocked(PromotionBlocker { situation: "link_is_down", why })
@@ -50,10 +52,12 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
     if view.count_slot_maps() != 1 || context.find_no_majority().is_some() || !view.facts.shows_replicas {
         return Vec::new();
     }
+
     let voters = view.voting_members().filter(|voter| !voter.is_failed).collect_vec();
     let spare_votes = Votes::from_nodes(view, voters.iter().copied()).count_spare();
     let spare_votes = if view.facts.has_gossip { spare_votes } else { usize::MAX };
     let votes = DOMAINS.map(|domain| group_by(&voters, |voter| find_place(context, voter, domain)));
+
     let mut shards = Vec::new();
     let owners: BTreeMap<_, _> = view.voting_members().map(|owner| (&owner.shard, owner)).collect();
     for owner in owners.into_values() {
@@ -61,6 +65,7 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
         let required = owner.snapshot.as_ref().and_then(|own| own.required_replicas()).unwrap_or(0);
         let spare = replicas_in_sync(context.view, owner).count().saturating_sub(required as usize);
         let nodes = if owner.is_failed || spare_votes == 0 { 0 } else { candidates.len().min(spare) };
+
         let domains = std::array::from_fn(|index| {
             let own = find_place(context, owner, DOMAINS[index])?;
             let places: BTreeSet<_> = candidates
@@ -68,7 +73,10 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
                 .map(|node| find_place(context, node, DOMAINS[index]))
                 .collect::<Option<_>>()?;
             let keeps_quorum = votes[index].get(&Some(own)).is_none_or(|lost| lost.len() <= spare_votes);
-            Some(places.into_iter().filter(|place| keeps_quorum && *place != own).count().min(nodes))
+            if !keeps_quorum {
+                return Some(0);
+            }
+            Some(places.into_iter().filter(|place| *place != own).count().min(nodes))
         });
         shards.push(Redundancy { shard: owner.shard.clone(), nodes, domains });
     }

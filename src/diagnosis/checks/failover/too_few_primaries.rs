@@ -30,10 +30,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a cluster with so many voting primaries. Some pasted texts show only their number.
 pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
-    let (least, quorum) = (limits.voting_primaries, voters / 2 + 1);
+    let least = limits.voting_primaries;
+    let quorum = voters / 2 + 1;
     if voters >= least as usize {
         return None;
     }
+
     let may_be_lost = voters.saturating_sub(quorum);
     let headline = format!(
         "{}, fewer than {least}: a failover takes a majority of {quorum}, so {} may be lost.",

@@ -28,7 +28,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a forecast, of this check and of `full_within_hours`.
 pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Option<Finding> {
-    let (usage, member) = (&forecast.usage, context.view.member(forecast.usage.node)?);
+    let usage = &forecast.usage;
+    let member = context.view.member(forecast.usage.node)?;
     let (what, limit, situation) = match usage.resource {
         Resource::Memory => ("Memory of", "maxmemory", "memory_grows"),
         Resource::HostMemory => ("Memory of the host of", "the host's memory", "memory_grows"),
@@ -37,12 +38,15 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         Resource::SyncBuffer => ("Buffer for full syncs of", "client-output-buffer-limit", "writes_grow"),
         Resource::MainThread => ("Main thread of", "busy_ratio", "load_grows"),
     };
-    let (used, size) = (to_amount(usage, usage.used), to_amount(usage, usage.limit));
+
+    let used = to_amount(usage, usage.used);
+    let size = to_amount(usage, usage.limit);
     let left = format_seconds(forecast.seconds_left());
     let mut details = String::new();
     let headline = match usage.detail {
         UsageDetail::Seconds(seconds) => {
-            let (time, rate) = (format_seconds(seconds), format_bytes((usage.used / seconds) as u64));
+            let time = format_seconds(seconds);
+            let rate = format_bytes((usage.used / seconds) as u64);
             if forecast.trend.is_some() {
                 details = format!("{time} of writes take {used} of {size} ({limit}).");
                 format!("{what} {member} too small in about {left}.")
@@ -56,7 +60,10 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         }
         _ => format!("{what} {member} full in about {left}: {used} of {size} ({limit})."),
     };
-    details.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
+    if let Some(trend) = forecast.trend {
+        details += &describe_growth(forecast, &trend);
+    }
+
     // Only the check of the same resource explains a forecast.
     let caused_by = match usage.resource {
         Resource::Memory | Resource::HostMemory => Some("memory_exhaustion"),
@@ -64,6 +71,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         Resource::MainThread => Some("node_saturated"),
         Resource::Backlog | Resource::SyncBuffer => None,
     };
+
     let finding = Finding { caused_by, ..Finding::new(Subject::node(member), headline) }
         .with_details(details)
         .with_magnitude(1.0 / forecast.seconds_left().max(1.0))
@@ -73,6 +81,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         .with_evidence("remaining", Seconds(forecast.seconds_left()))
         .with_optional_evidence("observed", forecast.trend.map(|trend| Seconds(trend.observed_seconds())))
         .in_situation(situation);
+
     Some(match usage.resource {
         Resource::Memory | Resource::HostMemory => with_steps_for_memory(context, finding, usage, limit),
         _ => finding.with_word("SETTING", limit),
@@ -87,6 +96,7 @@ fn with_steps_for_memory(context: &Context<'_>, finding: Finding, usage: &Usage,
     {
         return with_steps_for_buffer(context, with_large_data(context, finding, None), node, buffer.kind);
     }
+
     let primary =
         context.replying_node(usage.node).and_then(|node| find_much_data(context, node, usage.used as u64));
     let finding = with_large_data(context, finding, primary).with_word("SETTING", limit);

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use super::cache::PollCache;
+use super::cache::AnswerCache;
 use crate::checks::CheckSettings;
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
@@ -41,7 +41,7 @@ pub struct Context<'a> {
     node_timeout: f64,
     /// The replying nodes by host; computed on first use.
     hosts: OnceCell<Hosts<'a>>,
-    pub(in crate::checks) cache: PollCache,
+    pub(in crate::checks) cache: AnswerCache,
 }
 
 /// Counts the voting primaries with a node table in this poll, and all. If no primary owns slots, all primaries count as
@@ -79,7 +79,7 @@ impl<'a> Context<'a> {
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
-            cache: PollCache::default(),
+            cache: AnswerCache::default(),
         }
     }
 
@@ -137,8 +137,11 @@ impl<'a> Context<'a> {
 
     /// Why results about nodes are unknown; `None` if any node replied to every required command.
     pub(in crate::checks) fn find_no_reply(&self) -> Option<&'static str> {
+        if self.view.members.iter().any(Member::is_up) {
+            return None;
+        }
+
         match self.replying_nodes().next() {
-            _ if self.view.members.iter().any(Member::is_up) => None,
             Some(_) => Some("no node replies to all required commands"),
             None => Some("no node replies"),
         }
@@ -180,7 +183,8 @@ impl<'a> Context<'a> {
 
     /// Whether a node refuses a command to everybody: it does not have it, or no user can be given the right to run it.
     pub(in crate::checks) fn lacks_command(&self, node: Node<'_>, command: CommandId) -> bool {
-        let (name, snapshot) = (command.definition().name, node.snapshot);
+        let name = command.definition().name;
+        let snapshot = node.snapshot;
         let is_denied = snapshot.denied_commands.iter().any(|denied| denied.command == name);
         snapshot.executed_commands.iter().any(|sent| sent.command == name && sent.succeeded.is_none())
             || (!self.view.facts.can_grant_rights && is_denied)
@@ -208,7 +212,8 @@ impl<'a> Context<'a> {
         &self,
         evaluate: impl Fn(&Self, Node<'a>) -> CheckState,
     ) -> CheckState {
-        let (mut states, mut pending) = (Vec::new(), None);
+        let mut states = Vec::new();
+        let mut pending = None;
         for node in self.replying_nodes() {
             let state = evaluate(self, node);
             if let Unknown(why) = &state
@@ -218,6 +223,7 @@ impl<'a> Context<'a> {
             }
             states.push(state);
         }
+
         CheckState::combine(states).or_unknown(pending)
     }
 

@@ -20,6 +20,7 @@ impl SettingChange<'_> {
         let now = read_setting(self.node, self.setting).and_then(|value| value.parse::<u64>().ok());
         // In these settings, 0 turns the limit off.
         let is_relaxed = self.value.parse().is_ok_and(|new| new == 0 || (1..new).contains(&now.unwrap_or(0)));
+
         let caution = match self.setting {
             "min-replicas-to-write" if self.value != "0" => "a primary with fewer replicas refuses writes",
             _ if is_relaxed => "",
@@ -31,8 +32,15 @@ impl SettingChange<'_> {
             "maxmemory-clients" | "timeout" => "a lower limit can close connections",
             _ => "",
         };
-        let choice = (self.value == "VALUE").then(|| "put the right value in place of VALUE".to_owned());
-        (!caution.is_empty()).then(|| format!("Caution: {caution}")).into_iter().chain(choice).join("; ")
+
+        let mut remarks = Vec::new();
+        if !caution.is_empty() {
+            remarks.push(format!("Caution: {caution}"));
+        }
+        if self.value == "VALUE" {
+            remarks.push("put the right value in place of VALUE".to_owned());
+        }
+        remarks.join("; ")
     }
 
     /// Whether the node is known to have the new value.
@@ -70,7 +78,8 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
     const RESERVE: f64 = 1.2;
     let mut nodes = context.nodes_of_shard(node.member);
     let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);
-    let (limit, used) = (node.maxmemory().unwrap_or(0), node.counted_memory().unwrap_or(0));
+    let limit = node.maxmemory().unwrap_or(0);
+    let used = node.counted_memory().unwrap_or(0);
     let needed = used as f64 / context.limits.memory_used_ratio;
     let raised = limit.saturating_add(free).min((needed * RESERVE) as u64);
     if (raised as f64) < needed || raised <= limit {

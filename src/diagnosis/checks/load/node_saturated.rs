@@ -47,7 +47,10 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     let headline = format!("{node} is {} busy.", format_busy(busy));
     let mut details = cause.as_ref().map(LoadCause::to_sentence).unwrap_or_default();
     details.extend(describe_peers(context, node));
-    details.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
+    if let Some(slow) = &load.slow_replies {
+        details += &format!(" {}", describe_slow_replies(slow));
+    }
+
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known);
     let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), headline) }
         .with_details(details)
@@ -55,6 +58,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
         .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
         .in_situation(cause.map_or(situation::CAUSE_IS_UNKNOWN, |cause| cause.situation))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));
+
     let finding = with_roles_for_load(context, finding, node);
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
 }
@@ -62,8 +66,10 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
 fn describe_peers(context: &Context<'_>, node: Node<'_>) -> Option<String> {
     let peers = list_busy_peers(context, node);
     let (least, most) = peers.iter().copied().minmax().into_option()?;
-    let (least, most) = (format_busy(least), format_busy(most));
+    let least = format_busy(least);
+    let most = format_busy(most);
     let share = if least == most { most } else { format!("between {least} and {most}") };
+
     let who = match (node.member.is_primary(), peers.len()) {
         (true, 1) => "primary is",
         (true, _) => "primaries are",

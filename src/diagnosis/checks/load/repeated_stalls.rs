@@ -19,26 +19,31 @@ pub(super) struct RepeatedStalls<'a> {
     pub(super) count: usize,
     pub(super) seconds: f64,
     pub(super) first_at: MonotonicTime,
-    /// Those with the cause that has taken most time.
+    /// The stalls with the cause that has taken most time.
     pub(super) main: Vec<&'a Stall>,
 }
 
-/// A saturated node lets its clients wait all the time, which other findings describe better.
+/// Finds the series of stalls of a node with clients. Saturated nodes are left out: their clients wait all the time, which other
+/// findings describe better.
 pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) -> Option<RepeatedStalls<'a>> {
     let load = find_load(context, node).filter(|load| load.stalls.len() >= MIN_STALLS)?;
     if !serves_clients(node.member, context.history.requests.get(node.index)?) || load.is_saturated {
         return None;
     }
+
     let tolerated = find_tolerated_wait(context.limits);
     let mut stalls = load.stalls.iter().filter(|stall| stall.seconds >= tolerated).collect_vec();
     let last = stalls.last()?.before;
     stalls.retain(|stall| last.seconds_since(stall.before) <= STALL_WINDOW);
+
     let pauses = stalls.windows(2).map(|pair| pair[1].before.seconds_since(pair[0].before));
     let has_ended = context.view.polled_at.seconds_since(last) > MIN_QUIET.max(2.0 * find_long_pause(pauses));
-    let (count, seconds) = (stalls.len(), sum_seconds(&stalls));
+    let count = stalls.len();
+    let seconds = sum_seconds(&stalls);
     if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
         return None;
     }
+
     let first_at = stalls.first()?.before;
     let by_cause = group_by(stalls, |stall| (&stall.cause, stall.lacked_cpu)).into_values();
     let main = by_cause.max_by(|one, other| sum_seconds(one).total_cmp(&sum_seconds(other)))?;
@@ -57,7 +62,10 @@ fn sum_seconds(stalls: &[&Stall]) -> f64 {
 impl RepeatedStalls<'_> {
     pub(super) fn to_finding(&self, node: Node<'_>) -> Finding {
         let each = lower_median(self.main.iter().map(|stall| stall.seconds).collect()).unwrap_or_default();
-        let (count, total, each) = (self.count, format_short_time(self.seconds), format_short_time(each));
+        let count = self.count;
+        let total = format_short_time(self.seconds);
+        let each = format_short_time(each);
+
         let which =
             if self.main.len() == count { "them".to_owned() } else { format!("{} of them", self.main.len()) };
         let cause = match &self.main[0].cause {

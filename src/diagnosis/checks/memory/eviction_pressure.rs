@@ -38,13 +38,24 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_keys_evicted_total", "node_keyspace_misses_total"],
 };
 
-/// By how much the hit rate in captures must be lower than since the start of the node, and in how many reads. That is seven
-/// standard deviations.
-const COLLAPSE: (f64, f32) = (0.25, 200.0);
+/// By how much the hit rate in captures must be lower than since the start of the node.
+const COLLAPSE_DECREASE: f64 = 0.25;
+
+/// The reads that must show a collapse. With 200 reads, [`COLLAPSE_DECREASE`] is seven standard deviations.
+const COLLAPSE_READS: f32 = 200.0;
+
+/// A hit rate that is lower than an earlier one.
+struct FallenHitRate {
+    hit_rate: f64,
+    before: f64,
+    /// The words for the time of the earlier rate, such as `since the node started`.
+    when: &'static str,
+}
 
 /// A shard that is not measured yet keeps the check from being clear. A shard without reads does not, because that can last.
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let (mut states, mut pending) = (Vec::new(), None);
+    let mut states = Vec::new();
+    let mut pending = None;
     for node in context.replying_primaries() {
         let rates = context.history.hit_rates.get(&node.member.shard);
         let state = evaluate_primary(context, node, rates);
@@ -55,6 +66,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         }
         states.push(state);
     }
+
     let no_primary = states.is_empty().then_some("no primary replies");
     CheckState::combine(states).or_unknown(pending).or_unknown(no_primary)
 }
@@ -68,15 +80,18 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     if maxmemory == 0 || Eviction::parse(policy) == Eviction::NoKeys {
         return Clear;
     }
+
     let Some((rates, evicted)) = rates.and_then(|rates| Some((rates, rates.evicted?))) else {
         return Unknown(format!("evictions of {node} cannot be compared with an earlier poll"));
     };
-    let decrease = rates.decrease.map(|it| (f64::from(it.hit_rate), f64::from(it.usual), "before"));
-    let decrease = decrease.or_else(|| find_collapse_in_captures(context, node, rates));
+
     let loss = rates.decrease.and_then(|it| Some((it.lost_keys?, it.cause)));
-    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0 || loss.is_some()) else {
+    let has_evicted = evicted > 0.0 || loss.is_some();
+    let fallen = if has_evicted { find_fallen_hit_rate(context, node, rates) } else { None };
+    let Some(FallenHitRate { hit_rate, before, when }) = fallen else {
         return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
+
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
     let mut details =
         format!("{:.1} % of reads find their key, {:.1} % did {when}.", hit_rate * 100.0, before * 100.0);
@@ -89,6 +104,7 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
             format!("{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}.", format_bytes(maxmemory))
         }
     };
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(before - hit_rate)
@@ -100,6 +116,7 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
         .with_evidence("hit_rate_before", Ratio(before))
         .with_optional_evidence("hit_rate_fell_at", rates.decrease.map(|it| context.time(it.since)))
         .with_evidence("keys_without_ttl", Count(keys.saturating_sub(with_ttl)));
+
     let Some((share, cause)) = loss else { return with_steps_for_full_memory(context, finding, node).into() };
     let finding = finding
         .with_evidence("evicted_share", Ratio(f64::from(share)))
@@ -107,20 +124,24 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     mass_eviction::with_steps_for_cause(context, finding, node, cause).into()
 }
 
-/// The present hit rate, the one that it is compared with, and the words for the time of that one.
-fn find_collapse_in_captures(
-    context: &Context<'_>,
-    node: Node<'_>,
-    rates: &HitRate,
-) -> Option<(f64, f64, &'static str)> {
-    let hit_rate = rates.share.filter(|_| context.history.is_from_captures && !rates.is_measured)?;
-    let [hits, misses] = ["keyspace_hits", "keyspace_misses"].map(|field| node.amount(field) as f64);
-    let (before, (decrease, reads)) = (hits / (hits + misses).max(1.0), COLLAPSE);
-    (before - hit_rate >= decrease && rates.reads >= reads).then_some((
-        hit_rate,
-        before,
-        "since the node started",
-    ))
+/// Finds a decrease of the hit rate. Captures can be too short to measure one, so they are compared with the counters since the start
+/// of the node.
+fn find_fallen_hit_rate(context: &Context<'_>, node: Node<'_>, rates: &HitRate) -> Option<FallenHitRate> {
+    if let Some(decrease) = rates.decrease {
+        let hit_rate = f64::from(decrease.hit_rate);
+        return Some(FallenHitRate { hit_rate, before: f64::from(decrease.usual), when: "before" });
+    }
+    if !context.history.is_from_captures || rates.is_measured {
+        return None;
+    }
+
+    let hit_rate = rates.share?;
+    let hits = node.amount("keyspace_hits") as f64;
+    let misses = node.amount("keyspace_misses") as f64;
+    let before = hits / (hits + misses).max(1.0);
+
+    let has_collapsed = before - hit_rate >= COLLAPSE_DECREASE && rates.reads >= COLLAPSE_READS;
+    has_collapsed.then_some(FallenHitRate { hit_rate, before, when: "since the node started" })
 }
 
 /// Why a primary without a finding is not clear.
@@ -129,6 +150,7 @@ fn find_doubt(node: Node<'_>, rates: &HitRate, evicted: f64) -> Option<String> {
         let may_go_on = rates.decrease.is_some() && !rates.is_measured;
         return may_go_on.then(|| format!("further polls must show whether {node} still evicts keys"));
     }
+
     let Some(share) = rates.share else {
         return Some(format!("{node} evicts keys, and had no reads that show whether they are needed"));
     };

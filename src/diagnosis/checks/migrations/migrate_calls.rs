@@ -4,26 +4,30 @@ use crate::checks::prelude::*;
 use rce_trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
 
 /// Why the keys of open slots do not move.
-pub(super) struct StallCause<'a> {
+pub(super) struct MigrationStallCause<'a> {
     /// A part of the second sentence of the finding.
     pub(super) words: String,
     pub(super) failure: Option<&'a FailedMigrate>,
 }
 
-/// `None` if the counters of the source are unknown.
+/// Finds why the keys of open slots do not move; `None` if a node or the counters of the source are unknown.
 pub(super) fn find_stall_cause<'a>(
     context: &Context<'a>,
-    ends: (Option<NodeId>, Option<NodeId>),
+    source: Option<NodeId>,
+    target: Option<NodeId>,
     slots: &SlotSet,
-) -> Option<StallCause<'a>> {
-    let (source, target) = ends.0.zip(ends.1)?;
-    let calls = context.history.migrate_calls.0.get(&(source, target))?;
+) -> Option<MigrationStallCause<'a>> {
+    let calls = context.history.migrate_calls.0.get(&(source?, target?))?;
     let open = context.history.migrations.iter().filter(|open| !open.slots.intersection(slots).is_empty());
     let is_empty = open.map(|open| open.keys_remaining).all_equal_value() == Ok(Some(0));
+
     let words = match calls {
         _ if is_empty => "no key is left on the source, but nobody drives the migration to its end",
         MigrateCalls::Failed(failure) => {
-            return Some(StallCause { words: describe_error(&failure.error), failure: Some(failure) });
+            return Some(MigrationStallCause {
+                words: describe_error(&failure.error),
+                failure: Some(failure),
+            });
         }
         MigrateCalls::Succeeding => {
             "a tool still runs MIGRATE without errors, but leaves these keys on the source"
@@ -32,7 +36,7 @@ pub(super) fn find_stall_cause<'a>(
             "nobody drives the migration any more, and no MIGRATE of the source has failed"
         }
     };
-    Some(StallCause { words: words.to_owned(), failure: None })
+    Some(MigrationStallCause { words: words.to_owned(), failure: None })
 }
 
 fn describe_error(error: &MigrateError) -> String {
@@ -73,6 +77,7 @@ pub(super) fn add_failure(context: &Context<'_>, failure: &FailedMigrate, mut fi
         MigrateError::UnreadableValue => " The target has an older version, or lacks a module.",
         _ => "",
     };
+
     if !failure.is_dated {
         finding.summary += " The exporter has not seen when MIGRATE failed, so the failure can be from an earlier migration.";
     }

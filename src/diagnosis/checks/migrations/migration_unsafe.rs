@@ -22,13 +22,15 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let moving = context.history.migrations.iter().filter(|migration| !migration.is_left_over);
-    let (mut findings, mut unknown) = (Vec::new(), None);
+    let mut findings = Vec::new();
+    let mut unknown = None;
     for (target, open) in group_by(moving, |migration| migration.target) {
         match evaluate_target(context, target, &open) {
             Unknown(why) => unknown = Some(why),
             state => findings.extend_from_slice(state.findings()),
         }
     }
+
     CheckState::from_findings(findings).or_unknown(unknown)
 }
 
@@ -42,10 +44,12 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         return Unknown(format!("the target {} does not report its memory", context.label(target)));
     };
     let Some((used, may_use)) = memory.used_and_size() else { return Clear };
+
     let share = used as f64 / may_use.max(1) as f64;
     let free = may_use.saturating_sub(used);
     let incoming =
         open.iter().filter_map(|open| estimate_incoming_bytes(context, open)).reduce(u64::saturating_add);
+
     let limits = context.limits;
     let too_full = share > limits.migration_target_memory_ratio;
     let too_much =
@@ -56,6 +60,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
     if !too_full && !too_much {
         return Clear;
     }
+
     let sources = open.iter().filter_map(|open| Some(context.label(open.source?))).sorted().dedup();
     let known_slots = SlotSet::union_of(open.iter().map(|open| &open.slots)).non_empty();
     let basis = if matches!(memory, MigrationMemory::OfNode { .. }) { "maxmemory" } else { "host" };
@@ -68,6 +73,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         format_bytes(may_use)
     );
     let details = format!("In addition, {incoming_text}{slots_text} is still to come.");
+
     let finding =
         Finding::new(Subject { slots: known_slots.clone(), ..Subject::node(node.member) }, headline)
             .with_details(details)
@@ -83,19 +89,42 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
             .with_evidence("free", Bytes(free))
             .with_optional_evidence("incoming", incoming.map(Bytes))
             .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));
-    // Valkey cancels atomic migrations on their source, Redis on their target. Other nodes have nothing to cancel.
-    let is_valkey = node.text("valkey_version").is_some();
+    with_cancelling_nodes(context, finding, node, open).into()
+}
+
+/// Sets the nodes on which the steps stop the migrations to `target`. Valkey cancels atomic migrations on their source, and Redis on
+/// their target.
+fn with_cancelling_nodes(
+    context: &Context<'_>,
+    finding: Finding,
+    target: Node<'_>,
+    open: &[&OpenMigration],
+) -> Finding {
+    let is_valkey = target.text("valkey_version").is_some();
     let is_atomic = open.iter().any(|open| open.mechanism == MigrationMechanism::Atomic);
-    let are_sources_known = open.iter().all(|open| open.source.is_some());
-    let sources = context.view.members.iter().filter(|member| match are_sources_known {
-        true => open.iter().any(|open| open.source == Some(member.id)),
-        false => member.is_primary() && member.id != target,
-    });
+    let sources = if is_atomic && is_valkey {
+        list_possible_sources(context.view, target.member, open)
+    } else {
+        Vec::new()
+    };
+
     finding
-        .with_nodes("IMPORTING", (!is_atomic).then_some(node.member))
-        .with_nodes(role::SOURCE, sources.filter(|_| is_atomic && is_valkey))
-        .with_nodes(role::TARGET, (is_atomic && !is_valkey).then_some(node.member))
-        .into()
+        .with_nodes("IMPORTING", (!is_atomic).then_some(target.member))
+        .with_nodes(role::SOURCE, sources)
+        .with_nodes(role::TARGET, (is_atomic && !is_valkey).then_some(target.member))
+}
+
+/// Lists the sources of the migrations to `target`, or all other primaries if a source is not known.
+fn list_possible_sources<'a>(
+    view: &'a ClusterView,
+    target: &Member,
+    open: &[&OpenMigration],
+) -> Vec<&'a Member> {
+    let members = view.members.iter();
+    if open.iter().any(|open| open.source.is_none()) {
+        return members.filter(|member| member.is_primary() && member.id != target.id).collect();
+    }
+    members.filter(|member| open.iter().any(|open| open.source == Some(member.id))).collect()
 }
 
 /// Estimated bytes of a migration that are still to come; `None` if its slots are not known.
@@ -103,11 +132,13 @@ fn estimate_incoming_bytes(context: &Context<'_>, open: &OpenMigration) -> Optio
     if open.slots.is_empty() {
         return None;
     }
+
     let source = context.replying_node(open.source?)?;
     let dataset = source.snapshot.dataset_memory()? as f64;
     let keys = source.snapshot.count_keys().map(|(keys, _)| keys as f64);
+
     // Key counts do not cover all keys of an atomic migration.
-    let counted = open.keys_remaining.filter(|_| open.mechanism == MigrationMechanism::SetSlot);
+    let counted = if open.mechanism == MigrationMechanism::SetSlot { open.keys_remaining } else { None };
     let share = match (counted, keys) {
         (Some(left), Some(keys)) => left as f64 / keys.max(1.0),
         _ => f64::from(open.slots.len()) / f64::from(source.member.slots.len().max(1)),

@@ -17,6 +17,7 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
         .filter_map(|id| context.view.member(id))
         .filter(|node| node.is_up() && node.duplicate.is_none());
     let mut lost = live.map(|node| (node.id, Vec::new())).collect_vec();
+
     // A peer that is cut off or loading has no link to anybody, which is a finding about that peer.
     for peer in context.view.members.iter().filter(|peer| !peer.is_failed) {
         let Some(reply) =
@@ -27,6 +28,7 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
         let Some(before) = context.previous.view.as_ref().and_then(|view| view.member(peer.id)) else {
             continue;
         };
+
         let is_unchanged =
             before.cluster_nodes().is_some_and(|it| it.disconnected_peers == reply.disconnected_peers)
                 && before.last_pongs() == peer.last_pongs();
@@ -40,17 +42,28 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
             }
         }
     }
+
     lost.into_iter().filter(|(_, peers)| !peers.is_empty()).collect()
 }
 
 /// Whether a link that is down has not worked since the previous poll. Each `CLUSTER MEET` of a known node closes that link for a
 /// moment. A new pong in whole seconds proves nothing, because gossip passes it on from other nodes.
 fn has_stayed_down(before: &Member, now: &Member, id: NodeId) -> bool {
-    let [earlier, pong] = [before, now]
-        .map(Member::last_pongs)
-        .map(|pongs| Some(pongs[pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?].1.0));
-    let has_new_pong = pong > earlier && pong.is_some_and(|micros| micros % 1_000_000 != 0);
-    before.is_disconnected_from(id) && !has_new_pong
+    if !before.is_disconnected_from(id) {
+        return false;
+    }
+
+    let find_pong_micros = |member: &Member| {
+        let pongs = member.last_pongs();
+        let index = pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?;
+        let (_, pong) = pongs[index];
+        Some(pong.0)
+    };
+    let Some(pong) = find_pong_micros(now) else { return true };
+
+    let is_new = find_pong_micros(before).is_none_or(|earlier| pong > earlier);
+    let is_whole_second = pong % 1_000_000 == 0;
+    !is_new || is_whole_second
 }
 
 /// A sentence about a setting of a live node that keeps most peers from its cluster bus; empty without one.
@@ -60,14 +73,15 @@ pub(super) fn describe_bus_difference(context: &Context<'_>, member: &Member) ->
         let values = context.view.members.iter().filter_map(|peer| peer.setting("tls-cluster"));
         (values.clone().filter(|value| *value == "yes").count(), values.count())
     });
+
     let different = if own == "yes" { all - with_tls } else { with_tls };
-    match different * 2 >= all {
-        true => format!(
-            " It has tls-cluster {own}, unlike {}: set the same value on all nodes.",
-            format_count(different, "peer")
-        ),
-        false => String::new(),
+    if different * 2 < all {
+        return String::new();
     }
+    format!(
+        " It has tls-cluster {own}, unlike {}: set the same value on all nodes.",
+        format_count(different, "peer")
+    )
 }
 
 /// The port on which the cluster bus of a live node listens, if peers look for it at another one, and none is connected
@@ -77,18 +91,25 @@ pub(super) fn find_unannounced_bus_port(
     member: &Member,
     is_cut_off: bool,
 ) -> Option<u16> {
-    let snapshot = member.snapshot.as_deref().filter(|_| member.is_up())?;
+    if !member.is_up() {
+        return None;
+    }
+
+    let snapshot = member.snapshot.as_deref()?;
     let own_row = member.own_row()?;
-    let client_port = match context.view.facts.uses_tls {
-        true => own_row.address.as_ref()?.port,
-        false => snapshot.unsigned("tcp_port")?.try_into().ok()?,
+    let client_port = if context.view.facts.uses_tls {
+        own_row.address.as_ref()?.port
+    } else {
+        snapshot.unsigned("tcp_port")?.try_into().ok()?
     };
+
     let configured = snapshot.unsigned_setting("cluster-port").and_then(|port| u16::try_from(port).ok());
     let listens_on =
         configured.filter(|port| *port > 0).or_else(|| client_port.checked_add(BUS_PORT_OFFSET))?;
     if own_row.bus_port == listens_on && !is_cut_off {
         return None;
     }
+
     let mut is_wrong = false;
     for (peer, row) in context
         .view

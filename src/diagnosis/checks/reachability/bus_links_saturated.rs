@@ -31,11 +31,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let limit = node.snapshot.bus_link_buffer_limit();
     let used = node.snapshot.bus_links.as_ref().ok().map(|links| links.buffer_used_max);
     let closed = context.previous.rate(node.index, node.snapshot, count_closed_links);
-    let may_close = closed.is_none() && count_closed_links(node.snapshot) > Some(0);
+    let may_close = closed.is_none() && count_closed_links(node.snapshot).is_some_and(|count| count > 0);
     // Without CONFIG GET and CLUSTER LINKS, the counter of closed links is all that shows the problem.
     let is_counter_enough = closed.is_some()
         && context.lacks_command(node, CommandId::ConfigGet)
         && !context.has_disabled_config(node);
+
     let closed = closed.filter(|closed| *closed > 0.0);
     let threshold = limit.unwrap_or(0) as f64 * context.limits.bus_link_buffer_ratio;
     // Before the first reply to CLUSTER LINKS, the memory of all links together may show that no single one can be full.
@@ -46,21 +47,24 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
         _ => None,
     };
-    match full {
-        _ if full == Some(true) || closed.is_some() => {
-            build_finding(context, node, used.zip(limit), closed.unwrap_or(0.0)).into()
-        }
-        _ if may_close => Unknown(format!("{node} has closed full bus links, and it is not known when")),
-        Some(_) => Clear,
-        None if is_counter_enough => Clear,
-        None => Unknown(format!("{node} does not report its bus links and their limit")),
+
+    if full == Some(true) || closed.is_some() {
+        return build_finding(context, node, used.zip(limit), closed.unwrap_or(0.0)).into();
     }
+    if may_close {
+        return Unknown(format!("{node} has closed full bus links, and it is not known when"));
+    }
+    if full.is_none() && !is_counter_enough {
+        return Unknown(format!("{node} does not report its bus links and their limit"));
+    }
+    Clear
 }
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, buffer: Option<(u64, u64)>, closed: f64) -> Finding {
     let mut problems = Vec::new();
     if let Some((used, limit)) = buffer {
-        let (used, limit) = (format_bytes(used), format_bytes(limit));
+        let used = format_bytes(used);
+        let limit = format_bytes(limit);
         problems.push(format!("the fullest send buffer has {used} of {limit}"));
     }
     if closed > 0.0 {

@@ -31,6 +31,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if context.view.has_only_single_nodes() {
         return Clear;
     }
+
     let mut seeds = context.view.failed_seeds.iter();
     if context.view.snapshots().any(has_any_reply)
         || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
@@ -43,6 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if let Some(reason) = context.view.find_lack_of_files() {
         return Unknown(reason);
     }
+
     let errors = list_query_errors(context).collect_vec();
     let replaced = context.view.members.iter().filter(|member| member.replaced_by.is_some());
     let known = errors.len() + replaced.clone().count();
@@ -51,6 +53,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_list("error_kinds", errors.iter().map(|(_, error, _)| error.kind()).sorted().dedup())
         .with_map("errors", errors.iter().map(|(node, error, _)| (node, error.to_string())))
         .with_map("new_ids", renamed.iter().filter_map(|node| Some((node, node.replaced_by?.to_string()))));
+
     if !renamed.is_empty() && renamed.len() * 2 >= known {
         let nodes = format_count(known, "known node");
         let (headline, details) = match renamed.len() {
@@ -65,6 +68,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         };
         return add_former_slots(finding.with_headline(headline).with_details(details), &renamed).into();
     }
+
     // The cause that most nodes have.
     let by_situation = group_by(&errors, |(_, error, _)| find_situation(error));
     let most_common = errors.iter().max_by_key(|(_, error, _)| by_situation[find_situation(error)].len());
@@ -73,21 +77,25 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         situation::NO_CONNECTION if context.view.members.is_empty() => NO_SEED_REPLIES,
         situation => situation,
     };
-    let reason = error.filter(|_| situation != situation::NO_CONNECTION).map(|error| {
-        let text = error.to_string();
-        format!("Error: {}.", text.trim_end_matches('.'))
-    });
+
+    let reason = match error {
+        Some(error) if situation != situation::NO_CONNECTION => {
+            format!("Error: {}.", error.to_string().trim_end_matches('.'))
+        }
+        _ => String::new(),
+    };
     let cause =
         if situation == NO_SEED_REPLIES { " Host or port is wrong, or the servers are down." } else { "" };
     let silence = match known {
         1 => "the only known node does not reply".to_owned(),
         _ => format!("none of {known} known nodes replies"),
     };
+
     let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let finding = finding
         .with_headline(format!("Cluster unreachable: {silence}."))
-        .with_details(reason.unwrap_or_default())
+        .with_details(reason)
         .with_details(cause)
         .in_situation(situation)
         .with_optional_evidence("advice", most_common.and_then(|(.., cause)| cause.advice()))
@@ -116,12 +124,14 @@ fn find_situation(error: &QueryError) -> &'static str {
 
 /// Adds what the steps name that give the former primaries their slots back. `members` are the nodes with new ids.
 fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
-    let (mut targets, mut slots) = (Vec::new(), Vec::new());
+    let mut targets = Vec::new();
+    let mut slots = Vec::new();
     for member in members.iter().filter(|member| !member.slots.is_empty()) {
         let Some(target) = &member.target else { continue };
         targets.push(target.clone());
         slots.push(member.slots.to_argument());
     }
+
     finding
         .in_situation("lost_node_tables")
         .with_words("SLOTS", slots)

@@ -51,16 +51,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     let flagged_by = find_flagging_peers(context, member.id, FailureFlag::Fail);
     let role = member.role.map_or("node", |role| role.as_str());
-    let flags = format!(
-        "{} it as FAIL{}",
-        format_count_with(flagged_by.count, "peer flags", "peers flag"),
-        match member.is_up() {
-            _ if context.view.is_pasted => "",
-            _ if member.is_loading() => " while it is loading its keys",
-            true => ", but it replies to this exporter",
-            false => ", and it does not reply",
-        }
-    );
+    let state = if context.view.is_pasted {
+        ""
+    } else if member.is_loading() {
+        " while it is loading its keys"
+    } else if member.is_up() {
+        ", but it replies to this exporter"
+    } else {
+        ", and it does not reply"
+    };
+    let flagging = format_count_with(flagged_by.count, "peer flags", "peers flag");
+    let flags = format!("{flagging} it as FAIL{state}");
+
     let forgotten = list_forgotten_nodes(context);
     let is_forgotten = forgotten.iter().any(|node| node.id == member.id);
     let work = describe_last_work(context, member);
@@ -75,6 +77,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         ),
         None => (format!("Failed {role} {member}: {flags}."), work),
     };
+
     // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
     let situation = match (member.is_up(), member.slots.is_empty()) {
         (_, true) if member.is_loading() && !needs_protection(context, member) => "node_is_loading",
@@ -83,6 +86,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         (_, true) => REPLACED_OR_REPLICA,
         (_, false) => "owns_slots",
     };
+
     let mut finding = Finding::new(Subject::node(member), headline)
         .with_details(details)
         .with_details(describe_bus_difference(context, member))
@@ -91,6 +95,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_nodes(role::WORKING, is_blocked_by_its_work(context, member).then_some(member))
         .with_nodes(role::ABANDONED, was_replaced_by_hand(context.view, member).then_some(member))
         .with_nodes("FORGOTTEN", forgotten);
+
     if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
@@ -107,6 +112,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             .with_nodes(role::LOST_KEYS, [primary])
             .guarding_last_copy();
     }
+
     finding
         .with_evidence("role", role)
         .with_evidence("slots", member.slots.clone())
@@ -139,7 +145,9 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     for (node, at) in returned {
         let since_return = context.view.polled_at.seconds_since(at);
         let has_replied = matches!(last_keys(context, node.id), Seen { age, .. } if age <= since_return);
-        nodes.extend((!node.is_up() && !has_replied && node.slots.is_empty()).then_some(node));
+        if !node.is_up() && !has_replied && node.slots.is_empty() {
+            nodes.push(node);
+        }
     }
     nodes.sort_by_key(|node| &node.label);
     nodes
@@ -150,13 +158,14 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
 fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<(String, &'static str)> {
     let successor = context.view.find_successor(failed)?;
     let is_covered = context.view.coverage.covered == SlotSet::all();
-    let served = match is_covered {
-        _ if context.history.data_losses.contains_key(&successor.id) => {
-            "The new primary lacks most of its keys"
-        }
-        true => "Clients are served",
-        false => "The new primary serves its slots",
+    let served = if context.history.data_losses.contains_key(&successor.id) {
+        "The new primary lacks most of its keys"
+    } else if is_covered {
+        "Clients are served"
+    } else {
+        "The new primary serves its slots"
     };
+
     let takeover = if successor.shard == failed.shard {
         format!("its replica {successor} has taken over")
     } else {

@@ -49,6 +49,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if voters == 0 {
         return Unknown("no primary owns slots, so there are no voters".to_owned());
     }
+
     let reachable = Votes::from_best_side(view);
     let mut moved = find_outdated_addresses(context);
     moved.retain(|node| view.is_voting_primary(node.member.id));
@@ -61,15 +62,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         );
         return Unknown(format!("{primaries}: see address_lost"));
     }
+
     let lost = (!reachable.has_quorum()).then(|| build_finding(context, &reachable, voters));
     context.clear_only_with_majority(lost)
 }
 
 fn describe_state(view: &ClusterView, voter: &Member) -> String {
-    let words = match voter.is_up() {
-        _ if view.is_pasted => "",
-        true => "answers, ",
-        false => "does not answer, ",
+    let words = if view.is_pasted {
+        ""
+    } else if voter.is_up() {
+        "answers, "
+    } else {
+        "does not answer, "
     };
     format!("{words}suspected by {}", format_count(voter.flagged_by, "peer"))
 }
@@ -78,6 +82,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     let quorum = reachable.count_needed();
     let all = context.view.voting_members().sorted_by_key(|voter| &voter.label);
     let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(voter.id));
+
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
     let verb = choose_form(reachable.count(), "is", "are");
     let headline = format!(
@@ -85,15 +90,22 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         reachable.count()
     );
     let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
+
     // They run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
-    let (mut wrong, mut ports) = (Vec::new(), Vec::new());
+    let mut wrong = Vec::new();
+    let mut ports = Vec::new();
     for member in &context.view.members {
         if let Some(port) = find_unannounced_bus_port(context, member, true) {
             wrong.push(member);
             ports.push(port.to_string());
         }
     }
+
+    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
+    let isolated = context.view.voting_members().filter(|voter| {
+        cut_off.iter().any(|it| it.id == voter.id) || context.view.find_presence(voter) == Presence::CutOff
+    });
     let finding = Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .with_evidence("voters", Count(voters as u64))
@@ -101,18 +113,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         .with_list("present", present)
         .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
         .with_list("missing_that_reply", &cut_off)
-        .with_nodes(
-            role::CUTOFF,
-            context
-                .view
-                .voting_members()
-                .filter(|voter| {
-                    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
-                    cut_off.iter().any(|it| it.id == voter.id)
-                        || context.view.find_presence(voter) == Presence::CutOff
-                })
-                .sorted_by_key(|voter| &voter.label),
-        )
+        .with_nodes(role::CUTOFF, isolated.sorted_by_key(|voter| &voter.label))
         .with_nodes(role::WRONG, wrong)
         .with_words("LISTENING_PORT", ports);
     add_recovery(context, finding, &down)
@@ -122,7 +123,10 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
     let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
         down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
-    let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
+
+    let mut to_start = Vec::new();
+    let mut to_promote = Vec::new();
+    let mut to_bring_back = Vec::new();
     for primary in stopped {
         match choose_recovery(context, primary) {
             Recovery::Promote(replica) => to_promote.push(replica),
@@ -132,6 +136,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
             Recovery::Start => to_start.push(primary),
         }
     }
+
     let replaced = to_promote.iter().filter_map(|replica| find_root(context.view, replica));
     let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
     finding

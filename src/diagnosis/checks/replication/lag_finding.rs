@@ -1,6 +1,6 @@
 //! What the findings of both checks of the lag have in common: the cause, whether the lag grows, and what that leads to.
 
-use super::lag_causes::{LagCause, explain_lag, have_writes_risen};
+use super::lag_causes::{LagCause, LagExplanation, explain_lag, have_writes_risen};
 use super::lagging_replica::LaggingReplica;
 use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_roles_for_load, with_slow_clients};
 use crate::checks::prelude::*;
@@ -12,8 +12,9 @@ const MAX_FORECAST: f64 = 86_400.0;
 /// Starts a finding. `ending` is the last sentence of its summary.
 pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>, ending: &str) -> Finding {
     let LaggingReplica { member, primary, lag, details, .. } = *replica;
-    let (cause, reason) = explain_lag(context, replica);
+    let LagExplanation { cause, text: reason } = explain_lag(context, replica);
     let closes_in = estimate_link_closure(replica, cause);
+
     let headline = if replica.is_exact() {
         format!("Replica {member} lags {lag} behind its primary {primary}.")
     } else {
@@ -25,6 +26,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         describe_outlook(replica, cause, closes_in),
         Some(ending.to_owned()),
     ];
+
     let rate = |bytes: f64| Bytes(bytes as u64);
     let finding = Finding::new(Subject::node(member), headline)
         .with_details(sentences.into_iter().flatten().join(" "))
@@ -44,15 +46,19 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         )
         .with_optional_evidence("link_closes_in", closes_in.map(Seconds))
         .with_optional_evidence("behind_is_minimum", lag.is_older.then_some(true));
+
     if cause == LagCause::Script {
         finding.caused_by = Some("node_unreachable");
     }
-    let Some(node) = replica.node.filter(|_| matches!(cause, LagCause::Busy(_) | LagCause::ApplyingWrites))
-    else {
-        return finding;
-    };
-    let finding = with_roles_for_load(context, finding, node);
-    with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
+
+    if let Some(node) = replica.node
+        && matches!(cause, LagCause::Busy(_) | LagCause::ApplyingWrites)
+    {
+        finding = with_roles_for_load(context, finding, node);
+        finding = with_load_evidence(context, finding, node);
+        finding = with_slow_clients(context, finding, node, RECENT_ENTRIES);
+    }
+    finding
 }
 
 fn describe_trend(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<String> {
@@ -62,6 +68,7 @@ fn describe_trend(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<Strin
         LagCause::LargeWrite => ("What has not arrived", replica.queued_bytes(), rates.queue_growth()),
         _ => ("The lag", replica.lag.bytes, rates.lag_growth()),
     };
+
     let rate = format_byte_rate(growth.abs());
     Some(match growth {
         1.0.. => format!("{what} grows by {rate}."),
@@ -82,19 +89,20 @@ fn describe_outlook(replica: &LaggingReplica<'_>, cause: LagCause, closes_in: Op
             end.unwrap_or_default()
         ));
     }
+
     let when = match closes_in? {
         ..1.0 => "at any moment".to_owned(),
         seconds => format!("in about {}", format_seconds(seconds)),
     };
-    Some(match closes_in == estimate_timeout(replica, cause) {
-        true => format!("The link will time out {when}."),
-        false => format!("The primary will close the link {when}, because of its output buffer limit."),
-    })
+    if closes_in == estimate_timeout(replica, cause) {
+        return Some(format!("The link will time out {when}."));
+    }
+    Some(format!("The primary will close the link {when}, because of its output buffer limit."))
 }
 
 /// Seconds until the link is closed if nothing changes; `None` if it stays up, or if the settings are not known.
 fn estimate_link_closure(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<f64> {
-    let overflow = estimate_overflow(replica).filter(|_| cause != LagCause::PausedForAll);
+    let overflow = if cause == LagCause::PausedForAll { None } else { estimate_overflow(replica) };
     overflow.into_iter().chain(estimate_timeout(replica, cause)).reduce(f64::min)
 }
 
@@ -112,7 +120,8 @@ fn estimate_timeout(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<f64
 fn estimate_overflow(replica: &LaggingReplica<'_>) -> Option<f64> {
     let growth = replica.details.rates.map(|rates| rates.queue_growth()).filter(|growth| *growth > 0.0)?;
     let limits = replica.primary.replica_buffer_limits()?;
-    // It is negative for a limit that the buffer has passed.
+
+    // The time is negative for a limit that the buffer has passed.
     let seconds_to = |limit: u64| (limit as f64 - replica.queued_bytes() as f64) / growth;
     let soft = limits.soft.map(|limit| seconds_to(limit) + limits.soft_seconds);
     let seconds = limits.hard.map(seconds_to).into_iter().chain(soft).reduce(f64::min)?;

@@ -43,6 +43,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             }
             return state;
         }
+
         let Some(replica) = replica else {
             return Unknown(format!("the offsets of {member} and its primary cannot be compared"));
         };
@@ -61,12 +62,14 @@ fn has_lagged_from_the_start(context: &Context<'_>, replica: &LaggingReplica<'_>
 }
 
 fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
-    let (limit, max_age) = (context.limits.replication_lag_bytes, context.limits.replication_lag_seconds);
+    let limit = context.limits.replication_lag_bytes;
+    let max_age = context.limits.replication_lag_seconds;
     let LaggingReplica { lag, details, primary, .. } = *replica;
     // A full sync ends with data that is as old as the sync was long.
     let is_old = details.min_seconds > max_age && !(details.is_after_link_loss && replica.is_shrinking());
     let may_be_old =
         details.has_stopped_applying && is_paused(replica) && has_lagged_from_the_start(context, replica);
+
     let ending = if lag.bytes > limit {
         format!("The limit is {}.", format_bytes(limit))
     } else if is_old {
@@ -76,6 +79,7 @@ fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Findi
     } else {
         return None;
     };
+
     let basis = if replica.is_exact() { "its own offset" } else { "what it last acknowledged" };
     // From Valkey 9.2 on, a primary can slow down writes while a replica is behind.
     let throttling = primary.setting("repl-throttling-enabled");

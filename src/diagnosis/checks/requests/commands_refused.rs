@@ -43,6 +43,7 @@ pub static CHECK: Check = check! {
     limits: &["failed_requests_critical_ratio", "fallen_requests_ratio"],
     metrics: &["node_errors_total", "node_cluster_state_ok"],
     alerting.shares_page_with: Some("memory_exhaustion"),
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
@@ -65,10 +66,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
-    let (mut paged, mut refused) = (list_paged_refusals(context, node).peekable(), Vec::new());
+    let mut paged = list_paged_refusals(context, node).peekable();
+    let mut refused = Vec::new();
     if paged.peek().is_none() && context.new_errors(node, "CLUSTERDOWN").is_none() {
         return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
     }
+
     for (kind, situation) in paged {
         let Some(rate) = rate_of_refusals(context, node, kind) else {
             return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
@@ -77,10 +80,12 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
             refused.push((kind, rate, situation));
         }
     }
+
     if refused.is_empty() {
         let state = evaluate_requests(context, node, |level| level == ErrorLevel::Severe);
         return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
+
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
     let headline = match refused[..] {
         [("OOM", rate, _)] => describe_full_memory(node, rate),
@@ -91,6 +96,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         [("CLUSTERDOWN", ..)] => Subject::cluster(),
         _ => Subject::node(node.member),
     };
+
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
     // No setting lets it accept writes that its AOF does not take.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
@@ -100,6 +106,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         [("NOREPLICAS", ..)] => (Some("Too few replicas for writes"), None),
         _ => (None, None),
     };
+
     let finding = Finding { title, caused_by, ..Finding::new(subject, headline) }
         .with_magnitude(refused.iter().map(|(_, rate, _)| rate).sum())
         .in_situation(situation)
@@ -108,6 +115,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates);
+
     match refused[..] {
         [("CLUSTERDOWN", ..), ..] if !find_hidden_owners(context.view, node.member).is_empty() => {
             explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)

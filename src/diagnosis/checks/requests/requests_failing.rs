@@ -39,6 +39,7 @@ pub(in crate::checks) static CHECK: Check = check! {
         "ignored_error_commands",
     ],
     metrics: &["node_requests_failed_total", "node_requests_total"],
+    uncounted_harm: UncountedHarm::AtRisk,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -55,13 +56,20 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
+    if state != Clear {
+        return state;
+    }
+
     let other = find_ignored_redirects(context, node).or_else(|| find_lasting_refusals(context, node));
-    if let Some(finding) = other.filter(|_| state == Clear) {
+    if let Some(finding) = other {
         return finding.into();
     }
-    let minimum =
-        context.expect.requests_per_second_per_shard.filter(|_| state == Clear && node.member.owns_slots());
-    let Some(minimum) = minimum else { return state };
+
+    let Some(minimum) = context.expect.requests_per_second_per_shard else { return Clear };
+    if !node.member.owns_slots() {
+        return Clear;
+    }
+
     let nodes = context.nodes_of_shard(node.member);
     let successful = nodes
         .iter()
@@ -115,6 +123,7 @@ fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
         .filter_map(|node| find_request_rates(context, node))
         .map(|rates| rates.successful)
         .sum();
+
     let is_measured = |owner: &Member| {
         context.replying_node(owner.id).and_then(|node| find_request_rates(context, node)).is_some()
     };
@@ -142,6 +151,7 @@ fn compare_with_minimum<'a>(
     if successful >= f64::from(minimum) {
         return Clear;
     }
+
     let headline = format!(
         "Too few requests: {} succeed {place}, expected at least {minimum}/s.",
         format_rate(successful)
@@ -157,7 +167,10 @@ fn compare_with_minimum<'a>(
 
 /// The primaries whose requests have almost stopped without errors.
 pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<Note> {
-    let (mut stopped, mut before, mut now, mut age) = (Vec::new(), 0.0, 0.0, 0.0f64);
+    let mut stopped = Vec::new();
+    let mut before = 0.0;
+    let mut now = 0.0;
+    let mut age = 0.0f64;
     for node in context.replying_primaries() {
         let Some(requests) = find_requests(context, node).filter(|requests| !requests.has_notable_errors())
         else {
@@ -169,6 +182,7 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         now += rates.successful;
         age = age.max(context.view.polled_at.seconds_since(stop.seen_at));
     }
+
     let who = match stopped[..] {
         [] => return None,
         [one] => one.to_string(),
@@ -180,6 +194,7 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         format_rate(before),
         format_rate(now)
     );
+
     let content = Finding::new(Subject::nodes(stopped), summary)
         .with_evidence("before", PerSecond(before))
         .with_evidence("now", PerSecond(now));

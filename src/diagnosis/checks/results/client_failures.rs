@@ -4,7 +4,7 @@
 
 mod counted;
 
-use super::node_service::{Service, ServingNode, is_any_stuck, list_nodes};
+use super::node_service::{NodeService, ServingNode, is_any_stuck, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::connections::find_refusal;
 use crate::checks::framework::remembered::last_owners;
@@ -26,18 +26,23 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     if context.view.is_blind() {
         return None;
     }
+
     let (owners, replicas) = list_nodes(context);
-    let (mut all, is_any_stuck) = (ClientFailures::default(), is_any_stuck(&owners));
+    let mut all = ClientFailures::default();
+    let is_any_stuck = is_any_stuck(&owners);
     for owner in &owners {
         add_owner(context, &mut all, owner, is_any_stuck);
     }
-    let down =
-        BTreeSet::from_iter(owners.iter().filter(|it| it.service == Service::Down).map(|it| it.member.id));
+
+    let down = BTreeSet::from_iter(
+        owners.iter().filter(|it| it.service == NodeService::Down).map(|it| it.member.id),
+    );
     for replica in &replicas {
         add_replica(context, &mut all, replica, replica.member.primary.is_some_and(|id| down.contains(&id)));
     }
     add_past_gaps(context, &mut all, &owners);
     add_stalls(context, &mut all, &owners);
+
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
     let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
     all.is_total = down.len() == owners.len() && (is_formed || !owners.is_empty());
@@ -47,6 +52,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
         // Clients that find no owner for a slot send nothing.
         all.is_uncounted |= owners.is_empty() || (!all.is_total && all.wanted > 0.0);
     }
+
     all.is_confirmed |= all.is_ongoing() || (!down.is_empty() && all.is_harmful());
     let shows_nothing = owners.is_empty() || context.is_first_poll();
     (all.is_confirmed || !shows_nothing).then_some(all)
@@ -71,42 +77,46 @@ pub fn assume_total_outage(context: &Context<'_>) -> Option<ClientFailures> {
 /// Counts each slot without service once. A slot with two owners is served if one of them runs.
 fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &SlotSet) {
     all.down.add_slots(GapReason::NoOwner, unassigned.len());
-    if owners.iter().all(|owner| owner.service == Service::Running) {
+    if owners.iter().all(|owner| owner.service == NodeService::Running) {
         return;
     }
+
     let mut counted = unassigned.clone();
-    for owner in
-        owners.iter().sorted_by_key(|it| (it.service != Service::Running, it.service != Service::Silent))
+    for owner in owners
+        .iter()
+        .sorted_by_key(|it| (it.service != NodeService::Running, it.service != NodeService::Silent))
     {
         let slots = owner.member.slots.difference(&counted).len();
         counted.insert_all(&owner.member.slots);
         let reason = owner.signs.find_gap_reason().unwrap_or(GapReason::NoOwner);
         match owner.service {
-            Service::Running => {}
-            Service::Silent => all.silent.add_slots(reason, slots),
-            Service::Down | Service::Paused => all.down.add_slots(reason, slots),
+            NodeService::Running => {}
+            NodeService::Silent => all.silent.add_slots(reason, slots),
+            NodeService::Down | NodeService::Paused => all.down.add_slots(reason, slots),
         }
     }
 }
 
 fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNode<'_>, is_any_stuck: bool) {
-    let (before, slots) = (find_rate_before_fault(context, owner.requests), &owner.member.slots);
+    let before = find_rate_before_fault(context, owner.requests);
+    let slots = &owner.member.slots;
     all.wanted += before.map_or(0.0, |before| before.likely);
-    all.is_uncounted |= before.is_none() && matches!(owner.service, Service::Down | Service::Paused);
+    all.is_uncounted |= before.is_none() && matches!(owner.service, NodeService::Down | NodeService::Paused);
+
     match owner.service {
-        Service::Down => {
+        NodeService::Down => {
             let lost = assume(all, before, 0.0);
             all.down.add_rate(lost);
             all.blocked.add_if(owner.signs.is_silent, slots);
             counted::add_unexpected_refusals(all, owner.requests, lost);
         }
-        Service::Silent => {
+        NodeService::Silent => {
             let doubtful = assume(all, before, 0.0);
             all.silent.add_rate(doubtful);
             all.silent_shards.add_if(true, slots);
             all.working.add_if(owner.signs.feeds_replica, slots);
         }
-        Service::Paused | Service::Running => add_replying_owner(context, all, owner, is_any_stuck),
+        NodeService::Paused | NodeService::Running => add_replying_owner(context, all, owner, is_any_stuck),
     }
 }
 
@@ -119,14 +129,16 @@ fn add_replica(
 ) {
     let before = find_rate_before_fault(context, replica.requests);
     all.wanted += before.map_or(0.0, |before| before.likely);
-    if matches!(replica.service, Service::Running | Service::Paused) {
+    if matches!(replica.service, NodeService::Running | NodeService::Paused) {
         all.successful += measure_successful(replica);
         return counted::add_errors(context, all, replica);
     }
+
     let lost = assume(all, before, 0.0);
-    match is_primary_down {
-        true => all.down.add_rate(lost),
-        false => all.silent.add_rate(lost),
+    if is_primary_down {
+        all.down.add_rate(lost);
+    } else {
+        all.silent.add_rate(lost);
     }
 }
 
@@ -137,8 +149,13 @@ fn assume(all: &mut ClientFailures, before: Option<RateBeforeFault>, successful:
     };
     all.assumed += likely;
     all.has_scripts |= likely > 0.0 && request_share < MIN_REQUEST_SHARE;
-    let [low, likely, high] = [low, likely, high].map(|rate| (rate - successful).max(0.0));
-    Limited { least: low * request_share, likely: likely * (1.0 + request_share) / 2.0, most: high }
+
+    let missing = |rate: f64| (rate - successful).max(0.0);
+    Limited {
+        least: missing(low) * request_share,
+        likely: missing(likely) * (1.0 + request_share) / 2.0,
+        most: missing(high),
+    }
 }
 
 fn measure_successful(node: &ServingNode<'_>) -> f64 {
@@ -154,23 +171,26 @@ fn add_replying_owner(
     owner: &ServingNode<'_>,
     is_any_stuck: bool,
 ) {
-    let (ServingNode { member, requests, signs, service }, pauses) = (owner, &context.history.write_pauses);
+    let ServingNode { member, requests, signs, service } = owner;
+    let pauses = &context.history.write_pauses;
     all.successful += measure_successful(owner);
+
     let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
-    let is_proven = *service == Service::Paused
+    let is_proven = *service == NodeService::Paused
         || requests.is_locked_out()
         || context.history.unfound_primaries.contains(&member.id)
         || refuses_clients;
     let wrong_logins = requests.latest.as_ref().map_or(0.0, |latest| latest.wrong_logins);
     let is_suspected =
         pauses.to_watch.contains(&member.id) || pauses.ended.contains(&member.id) || wrong_logins > 0.0;
+
     if let Some((before, (successful, seconds))) =
         find_rate_before_fault(context, requests).zip(requests.since_last_reply)
     {
         let has_fallen = successful < before.likely * context.limits.fallen_requests_ratio;
         let may_wait =
             (is_any_stuck || requests.loses_requests) && before.likely * seconds >= MIN_COMPARED_REQUESTS;
-        if *service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
+        if *service == NodeService::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
             let missing = assume(all, Some(before), successful);
             all.failed.add_missing(missing, seconds);
             all.is_confirmed |= is_proven || (requests.is_impaired && signs.has_stalled);
@@ -180,6 +200,7 @@ fn add_replying_owner(
             all.failed.margin += (before.low - successful).max(0.0) * seconds;
         }
     }
+
     all.is_uncounted |= refuses_clients;
     counted::add_errors(context, all, owner);
 }
@@ -191,18 +212,22 @@ fn refuses_new_clients(context: &Context<'_>, owner: &Member) -> bool {
 
 /// Adds what has ended since the previous poll: a failover, a pause, or a restart that no poll has shown.
 fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
-    let (history, now) = (context.history, context.view.polled_at);
+    let history = context.history;
+    let now = context.view.polled_at;
     let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
+
     for failover in history.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0) {
         let new = context.view.member_by_label(&failover.new_primary);
         all.blocked.add_if(true, new.map_or(&SlotSet::new(), |new| &new.slots));
     }
+
     for gap in &history.service.brief_gaps {
         all.brief.seconds = all.brief.seconds.max(gap.brief_seconds);
         all.brief.unserved[gap.reason as usize] += f64::from(gap.slots.len()) * gap.brief_seconds;
         all.is_confirmed = true;
     }
     all.brief.slots = SlotSet::union_of(history.service.brief_gaps.iter().map(|gap| &gap.slots)).len();
+
     let mut ended = Shards::default();
     for gap in history.service.gaps.iter().rev().filter(|gap| gap.is_confirmed) {
         ended.add_if(gap.began_at.plus(gap.duration()) > previous, &gap.slots);
@@ -211,7 +236,7 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
         }
         for owner in owners
             .iter()
-            .filter(|it| it.service == Service::Running && !it.member.slots.is_disjoint(&gap.slots))
+            .filter(|it| it.service == NodeService::Running && !it.member.slots.is_disjoint(&gap.slots))
         {
             let lost = assume(all, find_rate_before_fault(context, owner.requests), 0.0);
             all.failed.add_missing(lost, gap.seconds);
@@ -226,14 +251,16 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
 fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
     let are_missing_counted = all.failed.missing > 0.0;
     for stalled in &context.history.service.stalled {
-        let (slots, seconds) = (stalled.slots.len(), stalled.seconds - stalled.polled_seconds);
+        let slots = stalled.slots.len();
+        let seconds = stalled.seconds - stalled.polled_seconds;
         all.brief.seconds = if all.brief.slots == 0 { seconds } else { all.brief.seconds.max(seconds) };
         all.brief.slots += slots;
         all.brief.unserved[GapReason::SlowOwner as usize] += f64::from(slots) * seconds;
         all.blocked.add_if(stalled.silent_since.is_some(), &stalled.slots);
         all.is_confirmed |= stalled.silent_since.is_some() || !stalled.long.is_empty();
+
         let Some(owner) = owners.iter().find(|owner| owner.member.slots == stalled.slots) else { continue };
-        let before = find_rate_before_fault(context, owner.requests).filter(|_| seconds > 0.0);
+        let before = if seconds > 0.0 { find_rate_before_fault(context, owner.requests) } else { None };
         if stalled.long.is_empty() {
             // Only the timeout of a client decides whether a short stall makes its request fail.
             all.failed.margin += before.map_or(0.0, |before| before.high * seconds);

@@ -6,7 +6,7 @@
 //! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
 
 use super::coverage::find_uncovered_slots;
-use super::node_service::{Service, ServingNode, list_nodes};
+use super::node_service::{NodeService, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::impact::{find_rate_before_fault, measure_impact};
 use crate::checks::prelude::*;
@@ -21,16 +21,18 @@ impl Context<'_> {
         if self.view.count_reachable() == 0 {
             return None;
         }
+
         let uncovered =
             SlotSet::union_of(find_uncovered_slots(self).into_iter().flatten().map(|(_, slots)| slots));
         let (owners, replicas) = list_nodes(self);
-        let failing = uncovered.union(&join_slots(&owners, Service::Down));
+        let failing = uncovered.union(&join_slots(&owners, NodeService::Down));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
         let conflicting =
             SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&find_duplicated_slots(self.view));
         if failing.is_empty() && self.find_no_majority().is_some() {
             return None;
         }
+
         Some(Effect::EXPORTED.map(|effect| match effect {
             Effect::TwoPrimaries => measure_impact(self, effect, &conflicting),
             _ => impact_with_failed_requests(self, &failing, &owners, &replicas),
@@ -39,12 +41,12 @@ impl Context<'_> {
 }
 
 /// The slots of the owners with this service. A slot with two owners is served if one of them runs, or may do so.
-fn join_slots(owners: &[ServingNode<'_>], service: Service) -> SlotSet {
+fn join_slots(owners: &[ServingNode<'_>], service: NodeService) -> SlotSet {
     let own = SlotSet::union_of(owners.iter().filter(|it| it.service == service).map(|it| &it.member.slots));
     if own.is_empty() {
         return own;
     }
-    let serving = owners.iter().filter(|it| matches!(it.service, Service::Running | Service::Silent));
+    let serving = owners.iter().filter(|it| matches!(it.service, NodeService::Running | NodeService::Silent));
     own.difference(&SlotSet::union_of(serving.map(|it| &it.member.slots)))
 }
 
@@ -56,7 +58,11 @@ fn impact_with_failed_requests(
     replicas: &[ServingNode<'_>],
 ) -> Impact {
     let mut impact = measure_impact(context, Effect::CommandsFail, failing);
-    let (mut wanted, mut failed, mut unknown, mut is_known) = (0.0, 0.0, 0.0, true);
+    let mut wanted = 0.0;
+    let mut failed = 0.0;
+    let mut unknown = 0.0;
+    let mut is_known = true;
+
     let is_any_locked_out = owners.iter().any(|owner| owner.requests.is_locked_out());
     for owner in owners.iter().filter(|owner| owner.member.slots.is_disjoint(failing)) {
         let own = measure_failed_requests(context, owner, is_any_locked_out);
@@ -69,13 +75,18 @@ fn impact_with_failed_requests(
         unknown += if own.is_none() { before } else { 0.0 };
         is_known &= own.is_some();
     }
+
     for replica in replicas {
         let is_served =
             context.view.primary_of(replica.member).is_some_and(|it| it.slots.is_disjoint(failing));
-        let Some(rates) = replica.requests.recent.as_ref().filter(|_| is_served) else { continue };
-        let own = replica.requests.measure_counted_failures(rates);
-        (wanted, failed) = (wanted + own + rates.successful, failed + own);
+        if is_served && let Some(rates) = &replica.requests.recent {
+            let own = replica.requests.measure_counted_failures(rates);
+            wanted += own;
+            wanted += rates.successful;
+            failed += own;
+        }
     }
+
     if let Some(commands) = &mut impact.commands {
         commands.ratio += (1.0 - commands.ratio) * divide(failed, wanted);
         commands.per_second += failed;
@@ -97,6 +108,7 @@ fn measure_failed_requests(
     let loses_requests = requests.loses_requests || find_wrong_address(context, owner.member).is_some();
     let is_impaired = requests.is_impaired || loses_requests;
     let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
+
     let counted = requests.measure_counted_failures(rates);
     let before = find_rate_before_fault(context, requests).map(|before| before.likely);
     let before = before.filter(|before| rates.successful < before * context.limits.fallen_requests_ratio);
@@ -106,11 +118,16 @@ fn measure_failed_requests(
         // Requests that have stopped may fail before they reach the server.
         return (requests.stop.is_none() || counted > 0.0).then_some(counted);
     }
-    match before.filter(|_| loses_requests || is_locked_out) {
-        Some(before) => Some(counted.max(before - rates.successful)),
-        None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
-        None => (counted > 0.0).then_some(counted),
+
+    if let Some(before) = before
+        && (loses_requests || is_locked_out)
+    {
+        return Some(counted.max(before - rates.successful));
     }
+    if requests.is_locked_out() {
+        return Some(counted + rates.wrong_logins);
+    }
+    (counted > 0.0).then_some(counted)
 }
 
 /// Share of the requests whose fate may be unknown, while the failed share of the others is stated.

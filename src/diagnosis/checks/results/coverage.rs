@@ -1,6 +1,6 @@
 //! The slots that are known to be uncovered. The coverage of a view also has those whose owners only the exporter may miss.
 
-use super::node_service::{Service, list_nodes};
+use super::node_service::{NodeService, list_nodes};
 use crate::checks::impact::confirmed_uncovered_slots;
 use crate::checks::prelude::*;
 
@@ -12,13 +12,17 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
         if !context.view.has_reply() && !are_all_down(context.view) {
             return None;
         }
+
         let (mut owners, _) = list_nodes(context);
         // A silent owner that only takes no new connection still serves the open ones.
-        owners.retain(|it| it.signs.is_silent && it.service != Service::Down);
+        owners.retain(|it| it.signs.is_silent && it.service != NodeService::Down);
         let unproven = SlotSet::union_of(owners.iter().map(|owner| &owner.member.slots));
         let [_unassigned, with_owner @ ..] = &mut uncovered;
-        with_owner.iter_mut().for_each(|(_, slots)| *slots = slots.difference(&unproven));
+        for (_, slots) in with_owner {
+            *slots = slots.difference(&unproven);
+        }
     }
+
     let has_any = uncovered.iter().any(|(_, slots)| !slots.is_empty());
     (has_any || context.find_no_majority().is_none()).then_some(uncovered)
 }

@@ -45,27 +45,27 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 /// Nodes that should have the same value of a setting.
 #[derive(Clone, Copy)]
-enum Scope {
+enum SettingScope {
     Cluster,
     Shard,
     Role,
 }
 
 /// The compared settings. Others that the exporter reads are left out on purpose.
-const SAFETY_SETTINGS: [(&str, Scope); 13] = [
-    ("appendonly", Scope::Role),
-    ("client-output-buffer-limit", Scope::Shard),
-    ("cluster-allow-reads-when-down", Scope::Cluster),
-    ("cluster-node-timeout", Scope::Cluster),
-    ("cluster-replica-validity-factor", Scope::Cluster),
-    ("cluster-require-full-coverage", Scope::Cluster),
-    ("maxmemory", Scope::Shard),
-    ("maxmemory-policy", Scope::Cluster),
-    ("min-replicas-max-lag", Scope::Cluster),
-    ("min-replicas-to-write", Scope::Cluster),
-    ("repl-backlog-size", Scope::Shard),
-    ("repl-timeout", Scope::Cluster),
-    ("stop-writes-on-bgsave-error", Scope::Cluster),
+const SAFETY_SETTINGS: [(&str, SettingScope); 13] = [
+    ("appendonly", SettingScope::Role),
+    ("client-output-buffer-limit", SettingScope::Shard),
+    ("cluster-allow-reads-when-down", SettingScope::Cluster),
+    ("cluster-node-timeout", SettingScope::Cluster),
+    ("cluster-replica-validity-factor", SettingScope::Cluster),
+    ("cluster-require-full-coverage", SettingScope::Cluster),
+    ("maxmemory", SettingScope::Shard),
+    ("maxmemory-policy", SettingScope::Cluster),
+    ("min-replicas-max-lag", SettingScope::Cluster),
+    ("min-replicas-to-write", SettingScope::Cluster),
+    ("repl-backlog-size", SettingScope::Shard),
+    ("repl-timeout", SettingScope::Cluster),
+    ("stop-writes-on-bgsave-error", SettingScope::Cluster),
 ];
 
 /// Those whose default is the same in all versions: a difference always comes from the configuration.
@@ -89,18 +89,22 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
         let nodes = format_count_with(reported, "node reports its", "nodes report their");
         return Unknown(format!("{nodes} settings, and a comparison needs two"));
     }
+
     // Equal settings are stored once.
     let mut stored =
         context.replying_nodes().map(|node| node.snapshot.settings.as_ref().ok().map(Arc::as_ptr));
     if stored.all_equal_value().is_ok_and(|settings| settings.is_some()) && are_all_reported(context) {
         return Clear;
     }
+
     let differing = SAFETY_SETTINGS.iter().filter(|(name, scope)| {
         differs(context, name, *scope)
             && !(*name == "maxmemory" && is_sized_by_service(context))
             && (UNCHANGED_DEFAULTS.contains(name) || !depends_on_version(context, name))
     });
-    let (mut drifted, mut changes) = (Vec::new(), Vec::new());
+
+    let mut drifted = Vec::new();
+    let mut changes = Vec::new();
     for (name, scope) in differing {
         let nodes = context.replying_nodes().filter(|node| !explained.contains(&(node.member.id, *name)));
         let nodes = nodes.collect_vec();
@@ -110,8 +114,11 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
             changes.extend(find_changes(&nodes, name, *scope));
         }
     }
+
     let mut findings = find_replicas_with_fewer_databases(context);
-    findings.extend((!drifted.is_empty()).then(|| build_finding(context, &drifted, &changes)));
+    if !drifted.is_empty() {
+        findings.push(build_finding(context, &drifted, &changes));
+    }
     CheckState::from_findings(findings)
 }
 
@@ -128,17 +135,17 @@ fn is_sized_by_service(context: &Context<'_>) -> bool {
 }
 
 /// The nodes that should have the same value as this one, by a common name.
-fn group_of(member: &Member, scope: Scope) -> &str {
+fn group_of(member: &Member, scope: SettingScope) -> &str {
     match scope {
-        Scope::Cluster => "",
-        Scope::Shard => &member.shard,
-        Scope::Role if member.is_primary() => "primary",
-        Scope::Role => "replica",
+        SettingScope::Cluster => "",
+        SettingScope::Shard => &member.shard,
+        SettingScope::Role if member.is_primary() => "primary",
+        SettingScope::Role => "replica",
     }
 }
 
 /// Whether two nodes of one group report different texts for a setting. Usually none do, which saves the comparison by value.
-fn differs(context: &Context<'_>, name: &str, scope: Scope) -> bool {
+fn differs(context: &Context<'_>, name: &str, scope: SettingScope) -> bool {
     if context.replying_nodes().filter_map(|node| node.snapshot.setting(name)).all_equal() {
         return false;
     }
@@ -162,20 +169,22 @@ fn nodes_by_value<'a>(nodes: impl Iterator<Item = Node<'a>>, name: &str) -> Node
 
 /// The changes after which all nodes of a group have the same value: that of the shard's primary, else that of most nodes.
 /// `VALUE` stands for one that the reader must choose, as in place of an emergency value.
-fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec<SettingChange<'a>> {
+fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: SettingScope) -> Vec<SettingChange<'a>> {
     let mut groups: BTreeMap<&str, Vec<(&'a Member, String)>> = BTreeMap::new();
     for Node { member, snapshot, .. } in nodes.iter().copied() {
         if let Some(value) = snapshot.setting(name) {
             groups.entry(group_of(member, scope)).or_default().push((member, normalize(value)));
         }
     }
+
     let mut changes = Vec::new();
     for nodes in groups.values() {
         let mut weighted = Vec::new();
         for (member, value) in nodes {
-            let decides = matches!(scope, Scope::Shard) && member.is_primary();
+            let decides = matches!(scope, SettingScope::Shard) && member.is_primary();
             weighted.push((value, (decides, nodes.iter().filter(|(_, other)| other == value).count())));
         }
+
         let best = weighted.into_iter().max_set_by_key(|(_, weight)| *weight);
         let Some((usual, _)) = best.last() else { continue };
         let is_certain = best.iter().all_equal() && !is_emergency_value(name, usual);
@@ -192,16 +201,19 @@ fn build_finding(
     drifted: &[(&'static str, NodesByValue<'_>)],
     changes: &[SettingChange<'_>],
 ) -> Finding {
-    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
     for (name, values) in drifted {
         let (text, nodes) = describe_values(values);
         differences.push(format!("{name} ({text})"));
         evidence.push((name, nodes));
     }
+
     let noun = if differences.len() == 1 { "setting differs" } else { "settings differ" };
     let names = join_first(drifted.iter().map(|(name, _)| name), 1);
     let headline = format!("{} {noun} between nodes: {names}.", differences.len());
     let details = format!("Found: {}.", differences.join("; "));
+
     let labels = changes.iter().map(|change| &change.node.label).sorted().dedup();
     with_harmless_changes(
         context,
@@ -217,7 +229,8 @@ fn normalize(value: &str) -> String {
 
 /// Describes which nodes have which value: as a text, and as evidence.
 pub(super) fn describe_values(values: &NodesByValue<'_>) -> (String, EvidenceValue) {
-    let (mut texts, mut evidence) = (Vec::new(), Vec::new());
+    let mut texts = Vec::new();
+    let mut evidence = Vec::new();
     for (value, nodes) in values {
         let value = if value.is_empty() { "nothing" } else { value };
         texts.push(match &nodes[..] {

@@ -62,6 +62,7 @@ pub(in crate::checks) fn note_unlimited_replica_age(context: &Context<'_>) -> Op
     if !is_on(context, VALIDITY_FACTOR) {
         return None;
     }
+
     let nodes = context.replying_nodes();
     let nodes = nodes.filter(|node| node.snapshot.unsigned_setting(VALIDITY_FACTOR) == Some(0));
     let members = nodes.map(|node| node.member).collect_vec();
@@ -70,6 +71,7 @@ pub(in crate::checks) fn note_unlimited_replica_age(context: &Context<'_>) -> Op
         [one] => one.to_string(),
         several => format!("{} nodes", several.len()),
     };
+
     let summary = format!(
         "{VALIDITY_FACTOR} is 0 on {place}: a replica is promoted however old its data is, and the writes that it has missed are lost"
     );
@@ -84,9 +86,16 @@ fn is_on(context: &Context<'_>, setting: &str) -> bool {
 
 /// Why the check cannot be clear. The size of the replication buffers is compared with the rate of writes.
 fn find_unknown(context: &Context<'_>) -> Option<String> {
+    if let Some(reason) = find_disabled_config(context) {
+        return Some(reason);
+    }
+
     let has_settings = context.view.snapshots().any(|snapshot| snapshot.settings.is_ok());
     let needs_rates = has_settings && (is_on(context, BACKLOG_SIZE) || is_on(context, OUTPUT_BUFFER_LIMIT));
-    find_disabled_config(context).or(find_missing_rates(context).filter(|_| needs_rates).map(str::to_owned))
+    if !needs_rates {
+        return None;
+    }
+    find_missing_rates(context).map(str::to_owned)
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -141,6 +150,7 @@ fn build_finding(
     let needs_rates =
         risky.iter().all(|risky| [BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT].contains(&risky.rule.setting));
     let fluctuation = needs_rates.then(|| classify_write_rate(context, &labels));
+
     let mut changes: Vec<SettingChange<'_>> = Vec::new();
     for change in risky.into_iter().flat_map(|setting| setting.nodes).flat_map(|(_, (_, risk))| risk.changes)
     {
@@ -149,6 +159,7 @@ fn build_finding(
             changes.push(change);
         }
     }
+
     let finding = Finding::new(Subject::nodes(labels), headline)
         .with_details(details)
         .with_evidence("settings", evidence)
@@ -158,7 +169,8 @@ fn build_finding(
 
 /// Whether the writes of the last minute to these nodes go on.
 fn classify_write_rate(context: &Context<'_>, labels: &BTreeSet<Arc<str>>) -> Fluctuation {
-    let (mut last_minute, mut latest) = (0.0, 0.0);
+    let mut last_minute = 0.0;
+    let mut latest = 0.0;
     for node in context.replying_primaries().filter(|node| labels.contains(&node.member.label)) {
         last_minute += context.history.write_rates.get(node.index).copied().flatten().unwrap_or(0.0);
         latest += context.rate_since_last_reply(node, "master_repl_offset").unwrap_or(0.0);

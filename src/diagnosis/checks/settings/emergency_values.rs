@@ -29,7 +29,8 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
         Outages::new(context.view, &context.history.flushes, !context.history.data_losses.is_empty());
     let mut found = EmergencyValues::default();
     for row in &EMERGENCY_VALUES {
-        let (mut seen, mut suspected) = (Holders::new(), Holders::new());
+        let mut seen = Holders::new();
+        let mut suspected = Holders::new();
         let of_others = find_value_of_others(context, row);
         for node in context.replying_nodes().filter(|node| node.setting(row.setting) == Some(row.value)) {
             let id = node.member.id;
@@ -42,12 +43,16 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
                 }
                 _ => continue,
             };
+
             let is_needed = (row.is_needed)(&outages, node.member, usual);
             if is_needed || holders.is_some() {
                 found.explained.insert((id, row.setting));
             }
-            holders.filter(|_| !is_needed).into_iter().for_each(|holders| holders.push((node.member, usual)));
+            if !is_needed && let Some(holders) = holders {
+                holders.push((node.member, usual));
+            }
         }
+
         found.findings.extend(build_left_over(row, &seen));
         found.findings.extend(build_suspected(row, &suspected));
     }

@@ -1,6 +1,6 @@
 //! Where the memory is that a node holds in addition to its used memory, and the cause for each place.
 
-use super::cause::Cause;
+use super::cause::FragmentationCause;
 use super::gaps::explain_gaps;
 use crate::checks::framework::setting_change::SettingChange;
 use crate::checks::prelude::*;
@@ -25,11 +25,14 @@ pub(super) struct WastedMemory {
 }
 
 impl WastedMemory {
+    /// Splits the `total` of wasted bytes by the fields of `INFO memory`.
     /// `scripts` are the bytes beyond the used memory that belong to scripts. `total` does not contain them.
     pub(super) fn from_info(node: Node<'_>, total: u64, scripts: u64) -> Self {
-        let (allocated, outside) = (node.amount("allocator_allocated"), node.amount("rss_overhead_bytes"));
+        let allocated = node.amount("allocator_allocated");
+        let outside = node.amount("rss_overhead_bytes");
         let gaps = node.amount("allocator_active").saturating_sub(allocated);
         let not_counted = allocated.saturating_sub(node.amount("used_memory"));
+
         Self {
             total,
             between_objects: gaps.max(node.amount("allocator_frag_bytes")),
@@ -51,19 +54,20 @@ impl WastedMemory {
         self.measure_largest() as f64 >= self.total as f64 * MIN_SHARE
     }
 
-    /// Whether most of it is in gaps between objects.
+    /// Whether gaps between objects are the largest part of the wasted memory.
     pub(super) fn is_in_gaps(&self) -> bool {
         self.is_located() && self.between_objects == self.measure_largest()
     }
 
     /// The cause of the largest part.
-    pub(super) fn find_cause<'a>(&self, context: &Context<'_>, node: Node<'a>) -> Cause<'a> {
+    pub(super) fn find_cause<'a>(&self, context: &Context<'_>, node: Node<'a>) -> FragmentationCause<'a> {
         if !self.is_located() {
             let text =
                 "the server does not report whether gaps between objects or free pages hold the memory";
-            return Cause::new("needs_restart", text, "where, the server does not tell")
+            return FragmentationCause::new("needs_restart", text, "where, the server does not tell")
                 .with_role(role::UNLOCATED);
         }
+
         if self.is_in_gaps() {
             explain_gaps(context, node, self.between_objects)
         } else if self.kept_by_allocator == self.measure_largest() {
@@ -76,36 +80,34 @@ impl WastedMemory {
     /// How the memory came to be wasted, as words that follow the ratio; empty if the server does not show it.
     pub(super) fn describe_origin(&self, node: Node<'_>) -> String {
         let is_in_allocator = self.is_in_gaps() || self.measure_foreign() < self.measure_largest();
-        let Some(peak) = node.unsigned("used_memory_peak").filter(|_| is_in_allocator || !self.is_located())
-        else {
+        if self.is_located() && !is_in_allocator {
             return String::new();
-        };
-        if peak.saturating_sub(node.amount("used_memory")) >= self.total / 2 {
-            format!(
-                " after its used memory fell from a peak of {}{}",
-                format_bytes(peak),
-                describe_removal(node, peak)
-            )
-        } else if self.is_in_gaps() {
-            " after values were replaced by values of other sizes".to_owned()
-        } else {
-            String::new()
         }
+        let Some(peak) = node.unsigned("used_memory_peak") else { return String::new() };
+
+        let freed = peak.saturating_sub(node.amount("used_memory"));
+        if freed >= self.total / 2 {
+            let removal = describe_removal(node, peak);
+            return format!(" after its used memory fell from a peak of {}{removal}", format_bytes(peak));
+        }
+        if self.is_in_gaps() {
+            return " after values were replaced by values of other sizes".to_owned();
+        }
+        String::new()
     }
 
-    fn explain_foreign_memory<'a>(&self, context: &Context<'_>, node: Node<'_>) -> Cause<'a> {
+    fn explain_foreign_memory<'a>(&self, context: &Context<'_>, node: Node<'_>) -> FragmentationCause<'a> {
         let bytes = format_bytes(self.measure_foreign());
-        let (text, role) = if self.outside_allocator >= self.not_counted {
+        let remedy = "outside the allocator: fail over, then restart it";
+        if self.outside_allocator >= self.not_counted {
             let users = list_outside_users(context, node);
-            (
-                format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them"),
-                role::OUTSIDE,
-            )
-        } else {
-            let users = "scripts, modules or TLS";
-            (format!("{users} have allocated {bytes} that the server does not count"), role::UNCOUNTED)
-        };
-        Cause::new("needs_restart", text, "outside the allocator: fail over, then restart it").with_role(role)
+            let text =
+                format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them");
+            return FragmentationCause::new("needs_restart", text, remedy).with_role(role::OUTSIDE);
+        }
+
+        let text = format!("scripts, modules or TLS have allocated {bytes} that the server does not count");
+        FragmentationCause::new("needs_restart", text, remedy).with_role(role::UNCOUNTED)
     }
 }
 
@@ -119,6 +121,7 @@ fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
         ("modules", has_modules),
         ("TLS", context.view.facts.uses_tls),
     ];
+
     match others.iter().filter(|(_, is_used)| *is_used).map(|(name, _)| name).join(", ") {
         names if names.is_empty() => "probably in transparent huge pages".to_owned(),
         names => format!("in {names} or transparent huge pages"),
@@ -130,17 +133,22 @@ fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
 fn describe_removal(node: Node<'_>, peak: u64) -> String {
     let used = node.amount("used_memory").max(1) as f64;
     let missing = node.member.keys().unwrap_or(0) as f64 * (peak as f64 / used - 1.0);
-    let (count, how) =
-        (node.amount("expired_keys"), "expired").max((node.amount("evicted_keys"), "were evicted"));
-    match count > 0 && count as f64 >= missing / 2.0 {
-        true => format!(", probably because keys {how}"),
-        false => String::new(),
+    let expired = node.amount("expired_keys");
+    let evicted = node.amount("evicted_keys");
+    let removed = expired.max(evicted);
+    if removed == 0 || (removed as f64) < missing / 2.0 {
+        return String::new();
     }
+
+    let how = if expired > evicted { "expired" } else { "were evicted" };
+    format!(", probably because keys {how}")
 }
 
-fn explain_free_pages(node: Node<'_>, bytes: u64) -> Cause<'_> {
+fn explain_free_pages(node: Node<'_>, bytes: u64) -> FragmentationCause<'_> {
     let text = format!("the allocator has not returned {} of free pages to the host", format_bytes(bytes));
-    let mut cause = Cause::new("free_pages", text, "in pages that the allocator keeps: MEMORY PURGE helps");
+    let mut cause =
+        FragmentationCause::new("free_pages", text, "in pages that the allocator keeps: MEMORY PURGE helps");
+
     if node.setting(BACKGROUND_THREAD) == Some("no") {
         cause.text += &format!(", because {BACKGROUND_THREAD} is off");
         let value = "yes".to_owned();

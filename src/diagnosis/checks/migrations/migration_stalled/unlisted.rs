@@ -4,7 +4,7 @@
 //! target at a time, and only while it writes no RDB file: others wait, and receive nothing either. Migrations that follow each
 //! other look like one that fails and starts again and again.
 
-use super::StalledSlots;
+use super::{MigrationEnds, StalledSlots};
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::migrations::long_migrations::measure_migration;
 use crate::checks::prelude::*;
@@ -15,7 +15,9 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
     let atomic =
         context.history.migrations.iter().filter(|open| open.mechanism == MigrationMechanism::Atomic);
     let unlisted = atomic.filter(|open| open.slots.is_empty()).collect_vec();
-    let (mut stalled, mut unknown) = (Vec::new(), None);
+
+    let mut stalled = Vec::new();
+    let mut unknown = None;
     for open in &unlisted {
         let may_wait = open.source.is_none() && unlisted.iter().any(|other| !is_silent(context, other));
         match find_unknown(context, open, may_wait) {
@@ -23,7 +25,7 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
             None if is_silent(context, open) => {
                 let silent = format_seconds(seconds_without_data(context, open));
                 let description = format!("no data for {silent}; the exporter may not read which slots");
-                let ends = (open.source, open.target);
+                let ends = MigrationEnds { source: open.source, target: open.target };
                 stalled.push(StalledSlots::new(ends, "silent", SlotSet::new(), description));
             }
             None => {}
@@ -37,6 +39,7 @@ fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> 
     let target = open.target.and_then(|id| context.view.member(id));
     let is_silent = is_silent(context, open);
     let (seconds, _) = measure_migration(context, open);
+
     if context.is_first_poll() {
         return Some("whether it makes progress is not known on the first poll".to_owned());
     }
@@ -50,16 +53,16 @@ fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> 
     if !is_silent && may_be_older && open.progressed_at == open.started_at {
         return Some("its target has received no data since the first poll".to_owned());
     }
+
     if is_silent && may_wait {
         let target = context.end_label(open.target);
         return Some(format!("{target} receives no data: it may wait for another migration to end"));
     }
-    (!is_silent && seconds > context.limits.migration_stalled_seconds).then(|| {
-        format!(
-            "that for {}: without its log a restart after a failure does not show",
-            format_seconds(seconds)
-        )
-    })
+    if !is_silent && seconds > context.limits.migration_stalled_seconds {
+        let time = format_seconds(seconds);
+        return Some(format!("that for {time}: without its log a restart after a failure does not show"));
+    }
+    None
 }
 
 /// Whether the source forked a process that writes a snapshot: to its RDB file, or to the target.

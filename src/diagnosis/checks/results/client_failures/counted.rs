@@ -28,6 +28,7 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     if let Some(redirects) = &requests.redirects {
         add_redirects(context, all, node, redirects);
     }
+
     let Some(latest) = &requests.latest else { return };
     let left_out = if node.member.owns_slots() { &REPEATED[..] } else { &REPEATED[..1] };
     let refused = round_to_requests(latest.refused_by_state() - sum_codes(latest, left_out), latest);
@@ -35,9 +36,11 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     if rate <= 0.0 {
         return;
     }
+
     let before = find_rate_before_fault(context, requests);
     // Several commands of one transaction can be refused.
-    let of_transactions = before.filter(|_| latest.aborted_transactions > 0.0).map(|it| it.request_share);
+    let of_transactions =
+        if latest.aborted_transactions > 0.0 { before.map(|it| it.request_share) } else { None };
     let of_retries = before.and_then(|before| limit_by_fall(before, latest, rate));
     all.failed.add_counted(rate, latest.seconds, of_retries.or(of_transactions).unwrap_or(1.0));
     all.has_scripts |= of_transactions.is_some();
@@ -56,9 +59,12 @@ fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) ->
 
 /// Adds the refusals of an owner that is down, if it had no requests before. They prove that applications send some now.
 pub(super) fn add_unexpected_refusals(all: &mut ClientFailures, requests: &NodeRequests, expected: Limited) {
-    let Some(latest) = requests.latest.as_ref().filter(|_| expected.most <= 0.0 && !all.is_uncounted) else {
+    let was_idle = expected.most <= 0.0 && !all.is_uncounted;
+    if !was_idle {
         return;
-    };
+    }
+
+    let Some(latest) = &requests.latest else { return };
     all.failed.add_counted(round_to_requests(sum_codes(latest, &REPEATED), latest), latest.seconds, 0.0);
 }
 
@@ -72,6 +78,7 @@ fn add_redirects(
     if redirects.code == MOVED && !context.history.unfound_primaries.is_empty() {
         return;
     }
+
     let distinct = if redirects.code == TRYAGAIN { limit_try_again(context, node, redirects) } else { 1.0 };
     all.failed.add_counted(redirects.rate, redirects.seconds, distinct);
     all.failed.margin += redirects.doubtful;

@@ -87,28 +87,34 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
     if has_limit && allowed.is_none_or(|allowed| allowed <= total) {
         return None;
     }
+
     if used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
-        let (used, total) = (format_bytes(used), format_bytes(total));
-        let why = match allowed.filter(|_| has_limit) {
-            Some(allowed) => {
+        let used = format_bytes(used);
+        let total = format_bytes(total);
+        let why = match allowed {
+            Some(allowed) if has_limit => {
                 format!("limits of {} on a host of {total}, of which {used} are used", format_bytes(allowed))
             }
-            None => format!("no limit, and the nodes of its host hold {used} of {total}"),
+            _ => format!("no limit, and the nodes of its host hold {used} of {total}"),
         };
         return Some(match find_largest_limit(context, node) {
             Some(limit) => Risk::with_changes(why, change_on_all(&[node], MAXMEMORY, limit)),
             None => Risk { why, changes: Vec::new(), situation: NO_ROOM_FOR_A_LIMIT },
         });
     }
+
     let own = node.unsigned("used_memory_rss")?;
     let is_unlimited = !has_limit && context.limits.host_memory_bytes.is_none() && own > MAX_UNLIMITED_MEMORY;
-    is_unlimited.then(|| {
-        let (own, total) = (format_bytes(own), format_bytes(total));
-        let why = format!(
-            "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
-        );
-        Risk { why, changes: Vec::new(), situation: MEMORY_LIMIT_NOT_KNOWN }
-    })
+    if !is_unlimited {
+        return None;
+    }
+
+    let own = format_bytes(own);
+    let total = format_bytes(total);
+    let why = format!(
+        "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
+    );
+    Some(Risk { why, changes: Vec::new(), situation: MEMORY_LIMIT_NOT_KNOWN })
 }
 
 /// The largest `maxmemory` that all nodes of the shard can reach together with the other nodes of their hosts. `None` if the
@@ -129,13 +135,16 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
     if written > node.counted_memory()? {
         return None;
     }
+
     let during_sync = estimate_full_sync(context, node).map_or(0, |sync| sync.written);
     let mut changes = enlarge_buffers_for_sync(context, node.member, written, during_sync);
     if changes.is_empty() {
         changes = enlarge_buffers_for_sync(context, node.member, written, 0);
     }
-    let (size, written, seconds) =
-        (format_bytes(size), format_bytes(written), context.limits.backlog_write_seconds);
+
+    let size = format_bytes(size);
+    let written = format_bytes(written);
+    let seconds = context.limits.backlog_write_seconds;
     let why = format!("{size} hold less than {seconds:.0} s of writes, {written}");
     (!changes.is_empty()).then_some(Risk::with_changes(why, changes))
 }
@@ -148,6 +157,7 @@ fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<
     if limit >= needed {
         return None;
     }
+
     let what = sync.map_or("the backlog".to_owned(), |sync| {
         format!("a full sync of about {}", format_seconds(sync.seconds))
     });

@@ -26,31 +26,41 @@ type Group<'a> = BTreeMap<&'a str, Vec<Node<'a>>>;
 
 /// The finding about the settings that are not the same on these nodes.
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
-    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
-    let (mut changes, mut changed) = (Vec::new(), Vec::new());
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
+    let mut changes = Vec::new();
+    let mut changed = Vec::new();
+
     for (setting, is_by_shard) in CLIENT_SETTINGS {
         let mut values: BTreeMap<String, Vec<Node<'_>>> = BTreeMap::new();
         for group in find_differing_groups(nodes, setting, is_by_shard) {
             let chosen = choose_value(setting, &group);
             let word = chosen.as_deref().map_or("VALUE".into(), quote_for_shell);
             for (value, nodes) in group {
-                for node in nodes.iter().filter(|_| chosen.as_deref() != Some(value)) {
-                    changes.push(SettingChange { node: node.member, setting, value: word.to_string() });
-                    changed.push(*node);
+                if chosen.as_deref() != Some(value) {
+                    for node in &nodes {
+                        changes.push(SettingChange { node: node.member, setting, value: word.to_string() });
+                        changed.push(*node);
+                    }
                 }
                 values.entry(value.to_owned()).or_default().extend(nodes);
             }
         }
+
         if !values.is_empty() {
             let (text, nodes) = describe_values(&values);
             differences.push(format!("{setting} ({text})"));
             evidence.push((setting, nodes));
         }
     }
+    if differences.is_empty() {
+        return None;
+    }
+
     let finding = start_finding(&list_members(changed), "setting", differences.len(), &differences)
         .in_situation("settings_differ")
         .with_map("settings", evidence);
-    (!differences.is_empty()).then(|| with_harmless_changes(context, finding, &changes))
+    Some(with_harmless_changes(context, finding, &changes))
 }
 
 fn find_differing_groups<'a>(nodes: &[Node<'a>], setting: &str, is_by_shard: bool) -> Vec<Group<'a>> {

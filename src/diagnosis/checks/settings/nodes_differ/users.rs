@@ -21,12 +21,18 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     if lists.len() < 2 {
         return None;
     }
+
     let wanted = sources.iter().filter_map(|node| read_names(*node));
     let wanted = wanted.sorted_by_key(|names| Arc::as_ptr(names)).dedup().flat_map(|names| names.iter());
     let differing: BTreeSet<&String> =
         wanted.filter(|name| lists.iter().any(|list| !list.contains(*name))).collect();
-    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
-    let (mut sources, mut names, mut missing) = (Vec::new(), Vec::new(), Vec::new());
+
+    let mut differences = Vec::new();
+    let mut evidence = Vec::new();
+    let mut sources = Vec::new();
+    let mut names = Vec::new();
+    let mut missing = Vec::new();
+
     for name in differing.iter().take(MAX_USERS) {
         let (having, lacking): (Vec<_>, Vec<_>) = all.iter().partition(|(_, names)| names.contains(*name));
         let shown: String = replace_control_characters(name).chars().take(LONGEST_NAME).collect();
@@ -34,11 +40,16 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
             [(node, _)] => format!("{shown} (missing on {node})"),
             _ => format!("{shown} (missing on {} of {} nodes)", lacking.len(), all.len()),
         });
+
         evidence.push((shown, EvidenceValue::list(lacking.iter().map(|(node, _)| node))));
         sources.extend(having.first().map(|(node, _)| node.member));
         names.push(quote_for_shell(name).into_owned());
         missing.extend(lacking.iter().map(|(node, _)| (*node, quote_for_shell(name).into_owned())));
     }
+    if differences.is_empty() {
+        return None;
+    }
+
     let lacking = list_members(missing.iter().map(|(node, _)| *node));
     let finding = start_finding(&lacking, "user", differing.len(), &differences)
         .in_situation("users_differ")
@@ -48,7 +59,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         .with_nodes("CHANGE", missing.iter().map(|(node, _)| node.member))
         .with_words("USER_NAME", missing.into_iter().map(|(_, name)| name).collect())
         .with_nodes("LACKING", lacking);
-    (!differences.is_empty()).then_some(finding)
+    Some(finding)
 }
 
 fn read_names(node: Node<'_>) -> Option<&Arc<BTreeSet<String>>> {
