@@ -1222,6 +1222,6 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_stalled"}[40s])
             or last_over_time((1*rediscluster_alert{check="node_stalled"} or 0*last_over_time(rediscluster_alert{check="node_stalled"}[10m])
               and on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0)[10m:15s])
-            or ALERTS{check="node_stalled"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0) == 1
+            or ALERTS{check="node_stalled"} and on (redis_cluster) ALERTS{check=~"slots_flapping|shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0) == 1
         labels: { check: node_stalled }
         annotations: { summary: "Stall: a node was blocked for seconds, and all its clients had to wait.", <<: *shared }

@@ -173,12 +173,12 @@ fn last_step_sets_back_the_value_that_the_first_one_has_changed() {
     let down = failed(healthy, "m1");
     timeline
         .poll(&down, 2)
-        .assert_steps(UNCOVERED, &["Set", "Start", "Set `cluster-require-full-coverage` to `yes`"]);
+        .assert_steps(UNCOVERED, &["Set", "Copy", "Start", "Set `cluster-require-full-coverage` to `yes`"]);
     let relaxed =
         ["m2", "m3"].iter().fold(down, |it, name| it.setting(name, "cluster-require-full-coverage", "no"));
     timeline
         .poll(&relaxed, 2)
-        .assert_steps(UNCOVERED, &["Start", "Set `cluster-require-full-coverage` to `yes`"]);
+        .assert_steps(UNCOVERED, &["Copy", "Start", "Set `cluster-require-full-coverage` to `yes`"]);
 }
 
 #[test]

@@ -245,7 +245,7 @@ fn value_of_other_nodes_has_no_command_if_it_would_stop_writes() {
         .fold(healthy(), |it, name| it.setting(name, "min-replicas-to-write", "2"));
     let too_small = healthy().setting("m1", "maxmemory", "1000");
 
-    for cluster in [strict, too_small] {
+    for cluster in [strict.setting("m3", "min-replicas-to-write", "1"), too_small] {
         let checked = analyze(&cluster);
         checked.assert_steps("config_drift", &["Leave "]);
         assert!(checked.finding("config_drift").summary.contains(" would "));

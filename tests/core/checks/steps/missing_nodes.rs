@@ -207,11 +207,11 @@ fn replica_that_may_have_missed_a_loss_of_slots_is_copied_before_it_returns() {
 #[test]
 fn unseen_owner_that_has_lost_some_slots_by_force_is_copied_before_it_returns() {
     let forced = Cluster::healthy(3, 0).assign("m2", 0..=3999).epoch("m2", 9);
-    for down in [lose(forced.clone(), "m1"), failed(forced, "m1")] {
+    for (down, is_stopped) in [(lose(forced.clone(), "m1"), false), (failed(forced, "m1"), true)] {
         let is_copied = |cluster: &Cluster| {
             analyze(cluster).shown_steps("slots_uncovered")[1].starts_with("Copy the data")
         };
-        assert!(!is_copied(&down));
+        assert_eq!(is_copied(&down), is_stopped);
         assert!(is_copied(&down.info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9")));
     }
 }
