@@ -154,7 +154,8 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
         return Err(PasteError::SeveralClusters);
     }
     // Next to a node table, a result of redis-cli without its list of nodes is a quotation.
-    let (mut report, has_table) = (reports.best, parts.iter().any(|part| part.kind.is_table()));
+    let mut report = reports.best;
+    let has_table = parts.iter().any(|part| part.kind.is_table());
     skipped.extend(report.take_if(|report| has_table && report.nodes.is_empty()).map(Skipped::from));
     let nodes = nodes::assign_to_nodes(parts, &mut skipped);
     Ok(judge_nodes(settings, &nodes, report.as_ref(), skipped))

@@ -208,7 +208,8 @@ impl Snapshots {
         let seeds = self.seeds.clone().map(|addresses| ClusterSeeds { addresses, other_clusters });
         let (skipped, nodes): (Vec<_>, Vec<_>) =
             self.nodes.iter().cloned().partition(|node| node.error_cause == Some(ErrorCause::OutOfFiles));
-        let (naming, service) = (&settings.naming, &settings.service);
+        let naming = &settings.naming;
+        let service = &settings.service;
         let mut view =
             build_view(naming, service, nodes, seeds.as_ref(), previous, self.polled_at, self.duration);
         view.memory_used_ratio = Some(settings.limits.memory_used_ratio);
@@ -238,13 +239,15 @@ pub fn analyze_snapshots(
     history.add_last_findings(&mut check_results, &view);
     let lag_limits = checks::list_lag_limits(&context);
     let redundancy = count_survived_failures(&context);
-    let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
-    let (uncovered, has_majority) =
-        (checks::find_uncovered_slots(&context), context.find_no_majority().is_none());
+    let impact = context.cluster_impact();
+    let notes = checks::notes(&context);
+    let uncovered = checks::find_uncovered_slots(&context);
+    let has_majority = context.find_no_majority().is_none();
     checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
     history.sort_findings(&mut check_results, view.polled_at);
     history.add_changes(&mut check_results, &view);
-    let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
+    let failures = checks::measure_failures(&context);
+    let is_resuming = history.is_resuming();
     let total_failures = checks::assume_total_outage(&context);
     let labels = settings.service.labels.clone();
     history.add_limits(&settings.limits, &settings.expect, view.polled_at);

@@ -70,11 +70,13 @@ impl FluctuatingFindings {
         alerts: &[Alert],
         view: &ClusterView,
     ) -> CheckState {
-        let (code, now) = (result.check.code, view.polled_at);
+        let code = result.check.code;
+        let now = view.polled_at;
         let is_first_result = self.judged.insert(code);
         let problems = self.problems.entry(code).or_default();
         let mut absent = std::mem::take(problems);
-        let (mut open, mut unconfirmed) = (Vec::new(), None);
+        let mut open = Vec::new();
+        let mut unconfirmed = None;
         // Most findings have the same subject as before. Taking these first leaves few problems to compare with each finding.
         let keys = Vec::from_iter(findings.iter().map(|finding| finding.subject.key()));
         let same = Vec::from_iter(keys.iter().map(|key| absent.remove(key)));

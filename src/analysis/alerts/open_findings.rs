@@ -37,12 +37,14 @@ impl FindingTracker {
         let mut events = Vec::new();
         let mut previous = std::mem::take(&mut self.open);
         for result in &mut *check_results {
-            let (check, severity) = (result.check.code, result.severity);
+            let check = result.check.code;
+            let severity = result.severity;
             for finding in result.state.findings() {
                 let key = (check.into(), finding.subject.key());
                 self.open.extend(previous.remove_entry(&key));
                 let held = self.open.entry(key).or_insert_with(|| {
-                    let (subject, summary) = (finding.subject.clone(), finding.summary.clone());
+                    let subject = finding.subject.clone();
+                    let summary = finding.summary.clone();
                     events.push(Event::FindingOpened { check, severity, subject: subject.clone(), summary });
                     OpenFinding { since: now, severity, subject }
                 });

@@ -91,7 +91,8 @@ impl ProblemTexts {
         since: MonotonicTime,
         poll: &TextSources<'_>,
     ) -> Arc<Message> {
-        let (code, now) = (result.check.code, poll.view.polled_at);
+        let code = result.check.code;
+        let now = poll.view.polled_at;
         let description = Description::new(result, finding, poll);
         let cause = description.cause.0.check.code;
         let topic = Topic {

@@ -224,7 +224,8 @@ fn shorten(summary: &str, limit: usize) -> String {
     if measure(summary) <= limit {
         return summary.to_owned();
     }
-    let (mut text, mut length) = (String::new(), CUT.len());
+    let mut text = String::new();
+    let mut length = CUT.len();
     for word in summary.split_inclusive(' ') {
         length += measure(word);
         if length > limit {

@@ -21,7 +21,8 @@ pub(super) fn limit_texts(alerts: &mut [Alert]) {
     for alert in alerts.iter().filter(|alert| alert.is_due) {
         due.entry((alert.check, alert.severity)).or_default().insert(&alert.place.shard);
     }
-    let (mut order, mut counts) = (Vec::new(), BTreeMap::new());
+    let mut order = Vec::new();
+    let mut counts = BTreeMap::new();
     for (index, alert) in alerts.iter().enumerate().filter(|(_, alert)| alert.message.is_some()) {
         let is_inhibited = is_inhibited(alert, &due);
         let turn = counts.entry((alert.check, is_inhibited)).or_insert(0);

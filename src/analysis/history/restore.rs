@@ -75,8 +75,8 @@ impl History {
     #[doc(hidden)]
     pub fn from_state_of_other_name(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::default();
-        let (absence, clock_error) =
-            (now.duration_since(state.polled_at), state.polled_at.duration_since(now));
+        let absence = now.duration_since(state.polled_at);
+        let clock_error = state.polled_at.duration_since(now);
         if !clock_error.is_zero() {
             let Ok(moved) = state.move_back(clock_error) else { return history };
             state = moved;

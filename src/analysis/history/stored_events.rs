@@ -70,7 +70,8 @@ struct AddedEvent {
 
 /// Divides the events of a log between the two lists.
 pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
-    let (mut stored, mut added) = (Vec::new(), Vec::new());
+    let mut stored = Vec::new();
+    let mut added = Vec::new();
     for logged in log.newest_first().into_iter().rev() {
         match convert_event(logged.event.clone()) {
             Either::Left(event) => stored.push((logged.seen_at, event)),

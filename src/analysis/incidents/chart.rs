@@ -38,7 +38,8 @@ impl Chart {
             self.step *= 2;
         }
         let follows = at.duration_since(self.until) <= interval * MAX_POLL_INTERVALS;
-        let (index, share) = (self.find_index(at), share.map(|share| share as f32));
+        let index = self.find_index(at);
+        let share = share.map(|share| share as f32);
         if index >= self.points.len() {
             self.points.resize(index, share.filter(|_| follows));
             self.points.push(None);

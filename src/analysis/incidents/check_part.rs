@@ -38,7 +38,8 @@ pub(super) struct CheckPart {
 impl CheckPart {
     /// Creates it for the first finding of its check, which is not open in it yet.
     pub(super) fn new(first: &UrgentFinding<'_>) -> Self {
-        let (severity, seen) = (first.result.severity, Period { from: first.since, until: first.since });
+        let severity = first.result.severity;
+        let seen = Period { from: first.since, until: first.since };
         Self {
             severity,
             seen,
@@ -79,7 +80,8 @@ impl CheckPart {
         present: &[&UrgentFinding<'_>],
         poll: &PollFacts<'_>,
     ) -> Vec<(MonotonicTime, &'static str, String)> {
-        let (now, mut lines) = (poll.view.polled_at, Vec::new());
+        let now = poll.view.polled_at;
+        let mut lines = Vec::new();
         if !poll.is_resuming {
             self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
         }

@@ -11,7 +11,8 @@ use rce_trackers::migrations::Reshard;
 impl Incident {
     /// Copies the events that it lacks from the log. A reshard is one line, however many polls have shown that slots moved.
     pub(super) fn add_events(&mut self, poll: &PollFacts<'_>) {
-        let (log, reshards) = (&poll.summary.event_log, &poll.summary.reshards);
+        let log = &poll.summary.event_log;
+        let reshards = &poll.summary.reshards;
         let mut new = log.newest_first();
         new.retain(|record| record.seen_at > self.events_until && !log.is_part_of_failover(record));
         new.retain(|record| !reshards.iter().any(|reshard| reshard.includes(record)));
@@ -43,7 +44,9 @@ impl Incident {
 
     /// Keeps the highest number of keys that were missing at the same time.
     pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
-        let (view, summary, since) = (poll.view, poll.summary, self.started_at.minus(LOOKBACK));
+        let view = poll.view;
+        let summary = poll.summary;
+        let since = self.started_at.minus(LOOKBACK);
         let mut lost: u64 = 0;
         for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
             let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);

@@ -79,7 +79,8 @@ impl FollowUps {
 
     /// Follows the findings of the incident in a poll.
     pub(super) fn update(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
-        let (now, causes) = (poll.view.polled_at, Causes::new(poll.check_results, poll.view));
+        let now = poll.view.polled_at;
+        let causes = Causes::new(poll.check_results, poll.view);
         let shown =
             own.iter().filter(|urgent| causes.find_explanation(urgent.result, urgent.finding).is_none());
         let shown = Vec::from_iter(shown.take(MAX_STEPS));
@@ -98,7 +99,9 @@ impl FollowUps {
 
     /// Keeps the steps that findings have shown for long enough, and marks those that no finding has any more.
     fn read_lists(&mut self, shown: &[&UrgentFinding<'_>], causes: &Causes<'_>, poll: &PollFacts<'_>) {
-        let (view, now, mut offered) = (poll.view, poll.view.polled_at, Vec::new());
+        let view = poll.view;
+        let now = poll.view.polled_at;
+        let mut offered = Vec::new();
         // The status page shows this poll until the next one.
         let min_age = MIN_TIME_SHOWN.saturating_sub(poll.interval);
         for urgent in shown {

@@ -140,7 +140,8 @@ impl Harm {
 
     /// Adds the time since the last sample. Beyond the limit, the last time is extended.
     fn add_unobserved(&mut self, until: MonotonicTime) {
-        let (from, is_full) = (self.last_at(), self.unobserved.len() >= MAX_UNOBSERVED);
+        let from = self.last_at();
+        let is_full = self.unobserved.len() >= MAX_UNOBSERVED;
         match self.unobserved.last_mut() {
             Some(last) if is_full || from.is_none_or(|from| from <= last.from) => last.until = until,
             _ => self.unobserved.push(Period { from: from.unwrap_or(until), until }),

@@ -134,7 +134,8 @@ impl Incident {
         is_start_known: bool,
         poll: &PollFacts<'_>,
     ) -> Self {
-        let (check, summary) = (first.result.check.code.into(), shorten(&first.finding.summary));
+        let check = first.result.check.code.into();
+        let summary = shorten(&first.finding.summary);
         let mut incident = Self {
             id,
             severity: first.result.severity,
@@ -197,14 +198,16 @@ impl Incident {
         absence: Option<Period>,
         poll: &PollFacts<'_>,
     ) {
-        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        let now = poll.view.polled_at;
+        let own = self.select_own(findings);
         if let Some(absence) = absence.filter(|_| self.ended_at.is_none() || !own.is_empty()) {
             self.add_absence(absence);
         }
         for (code, part) in &mut self.parts {
             let present = Vec::from_iter(own.iter().filter(|urgent| urgent.result.check.code == &**code));
             for (at, kind, text) in part.follow(&present, poll) {
-                let (check, text) = (Some((code.clone(), part.severity)), shorten(&text));
+                let check = Some((code.clone(), part.severity));
+                let text = shorten(&text);
                 self.events.add(Entry { at, kind: kind.into(), check, text }, MAX_EVENTS);
             }
             let is_first = self
@@ -327,7 +330,8 @@ impl Incident {
 
     /// Adds the rest of a poll, when the failures of that poll are counted.
     pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
-        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        let now = poll.view.polled_at;
+        let own = self.select_own(findings);
         self.update_worst_moment(&own, poll);
         self.update_title(&own, poll);
         self.update_changes(&own);

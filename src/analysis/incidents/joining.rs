@@ -86,7 +86,8 @@ impl Incident {
         home.started_at = home.started_at.min(urgent.since);
         let text =
             format!("The finding goes on in the incident of {}.", poll.view.format_time(home.started_at));
-        let (at, check) = (poll.view.polled_at, Some((check.code.into(), *severity)));
+        let at = poll.view.polled_at;
+        let check = Some((check.code.into(), *severity));
         self.events.add(Entry { at, kind: "finding_closed".into(), check, text: text.into() }, MAX_EVENTS);
     }
 
@@ -115,7 +116,8 @@ impl Incident {
 
 /// The first finding about a missing owner comes before any that reports its harm.
 fn is_harmful_now(new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
-    let (check, shard) = (new.result.check, new.finding.subject.shard_in(poll.view));
+    let check = new.result.check;
+    let shard = new.finding.subject.shard_in(poll.view);
     let is_missing = |owner: &Member| shard.is_none_or(|shard| *shard == *owner.shard) && !owner.is_up();
     check.hurts_clients || (check.follows_absences() && poll.view.owners().any(is_missing))
 }
@@ -126,7 +128,8 @@ fn relate_by_cause(
     part: &CheckPart,
     poll: &PollFacts<'_>,
 ) -> Option<Relation> {
-    let (now, own) = (poll.view.polled_at, new.result.check);
+    let now = poll.view.polled_at;
+    let own = new.result.check;
     let is_in_shard = part.concerns(new.finding.subject.shard_in(poll.view).unwrap_or_default());
     if own.is(check) && is_in_shard && !new.result.since.iter().any(|since| part.open.contains(since)) {
         return Some(Relation::Problem);

@@ -61,7 +61,8 @@ impl ServiceTotals {
         outage: Option<TotalOutage>,
         max_silence: Duration,
     ) {
-        let (view, at) = (poll.view, poll.view.polled_at);
+        let view = poll.view;
+        let at = poll.view.polled_at;
         if let Some(outage) = outage {
             let mut all = Outage::default();
             all.add_slots(GapReason::NoOwner, SLOT_COUNT.into());

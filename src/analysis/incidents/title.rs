@@ -103,7 +103,8 @@ impl Incident {
             (urgent.result.severity, is_consequence, urgent.result.rank())
         });
         if let Some(UrgentFinding { result, finding, .. }) = first {
-            let (check, summary) = (result.check.code.into(), shorten(&finding.summary));
+            let check = result.check.code.into();
+            let summary = shorten(&finding.summary);
             self.worst = WorstMoment {
                 at: poll.view.polled_at,
                 check,

@@ -40,15 +40,16 @@ pub(super) struct OutageProof(Option<Unreached>);
 impl OutageProof {
     /// Adds a poll, which stands for the `elapsed` time before it. Returns the outage that it proves.
     pub(super) fn add_poll(&mut self, poll: &PollFacts<'_>, elapsed: Duration) -> Option<TotalOutage> {
-        let (view, now) = (poll.view, poll.view.polled_at);
+        let view = poll.view;
+        let now = poll.view.polled_at;
         let known =
             self.0.take().filter(|it| now.duration_since(it.period.until) <= SHORT_ABSENCE.max(elapsed));
         if view.count_reachable() > 0 {
             return known?.prove(poll, now.minus(elapsed));
         }
         if view.query_errors.iter().all(may_be_down) {
-            let (period, had_slots) =
-                (Period { from: now.minus(elapsed), until: now }, poll.summary.had_slots);
+            let period = Period { from: now.minus(elapsed), until: now };
+            let had_slots = poll.summary.had_slots;
             let new = Unreached { period, first_poll: now, last_blind_poll: None, had_slots };
             let unreached = self.0.insert(known.unwrap_or(new));
             unreached.period.until = now;

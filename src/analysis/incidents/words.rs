@@ -89,7 +89,8 @@ impl Incident {
 
     /// A sentence with a space after it if clients were affected for much less than the whole time; else empty.
     fn describe_shorter_harm(&self) -> String {
-        let (seconds, whole) = (self.harm.affected_seconds, self.last_seen.seconds_since(self.started_at));
+        let seconds = self.harm.affected_seconds;
+        let whole = self.last_seen.seconds_since(self.started_at);
         match self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
             true => format!("Clients were affected for {}. ", format_exact_duration(seconds)),
             false => String::new(),
@@ -116,7 +117,8 @@ impl Incident {
 
     /// Why the limits of the failed requests are wider than the times of the polls make them: a name for JSON, and a sentence.
     pub fn list_reasons_for_limits(&self) -> Vec<(&'static str, &'static str)> {
-        let (sum, is_unobserved) = (&self.harm.requests, !self.harm.unobserved.is_empty());
+        let sum = &self.harm.requests;
+        let is_unobserved = !self.harm.unobserved.is_empty();
         let all = [
             (
                 sum.has_scripts,
@@ -234,7 +236,8 @@ impl Incident {
 
     /// A sentence about the time for which clients were affected, for a notification.
     pub(super) fn describe_affected_time(&self) -> String {
-        let (harm, basis) = (&self.harm, self.find_basis_of_time());
+        let harm = &self.harm;
+        let basis = self.find_basis_of_time();
         let is_partial = basis != Basis::Measured || !harm.has_ended();
         let time = format!(
             "{}{}",

@@ -97,7 +97,8 @@ const RESTART_SECONDS: u64 = 600;
 
 /// The nodes that can be restarted at the same time now: at most one per shard.
 fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>) -> Vec<usize> {
-    let (mut group, mut shards) = (Vec::new(), BTreeSet::new());
+    let mut group = Vec::new();
+    let mut shards = BTreeSet::new();
     // Owners of slots are never restarted as they are.
     for member in remaining.iter().filter(|member| !simulation.owns_slots(**member)) {
         let shard = simulation.primary_of(*member).unwrap_or(*member);
@@ -139,7 +140,8 @@ pub fn limit_restart(primary: &Member) -> u64 {
 /// Plans the restart of those of these members whose server is older than a version. The others need no restart; where the
 /// version is not known, the plan says so.
 pub fn plan_restart_below(result: &PollResult, members: &[usize], version: &ServerVersion) -> RestartPlan {
-    let (mut older, mut unknown) = (Vec::new(), Vec::new());
+    let mut older = Vec::new();
+    let mut unknown = Vec::new();
     for index in members {
         let member = &result.view.members[*index];
         match member.server_version() {

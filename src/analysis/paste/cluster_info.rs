@@ -42,7 +42,8 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     // A text that ends in this number has no `cluster_slots_ok`.
     let assigned = assigned.filter(|assigned| ok.is_some() || *assigned == 0);
     let unassigned = assigned.map_or(0, |assigned| u32::from(SLOT_COUNT).saturating_sub(assigned));
-    let (suspected, failed) = (suspected.unwrap_or(0), failed.unwrap_or(0));
+    let suspected = suspected.unwrap_or(0);
+    let failed = failed.unwrap_or(0);
     let refusal = if state == Some("fail") { " It refuses commands (cluster_state:fail)." } else { "" };
     let mut details = refusal.to_owned();
     let (check, headline) = if assigned == Some(0) {

@@ -53,7 +53,8 @@ impl Completeness {
     }
 
     pub(super) fn find_worst<'a>(all: impl Iterator<Item = &'a Self> + Clone) -> Self {
-        let (rows, slots) = (all.clone().map(|it| &it.rows).max(), all.map(|it| &it.slots).max());
+        let rows = all.clone().map(|it| &it.rows).max();
+        let slots = all.map(|it| &it.slots).max();
         Self { rows: rows.cloned().unwrap_or_default(), slots: slots.cloned().unwrap_or_default() }
     }
 

@@ -98,7 +98,8 @@ fn restrict_table(
     TableResults { result, completeness }: &TableResults,
 ) -> CheckState {
     let own = result.check_results.iter().find(|it| it.check.is(check));
-    let (view, state) = (&*result.view, own.map_or(CheckState::Clear, |it| it.state.clone()));
+    let view = &*result.view;
+    let state = own.map_or(CheckState::Clear, |it| it.state.clone());
     let certainty = if reads == AllSlots { &completeness.slots } else { &completeness.rows };
     match reads {
         _ if check.is(&NODE_SUSPECTED) => find_suspected_nodes(view).or_unknown(describe_gap(certainty)),
@@ -134,7 +135,8 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
 /// Slots of a failed owner are uncovered, whatever else is missing. The suspicion of single nodes is not enough.
 fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &Certainty) -> CheckState {
     let CheckState::Firing(findings) = state else { return add_doubt(state, certainty) };
-    let (mut failed, mut unassigned) = (Vec::new(), Vec::new());
+    let mut failed = Vec::new();
+    let mut unassigned = Vec::new();
     for finding in findings {
         let slots = finding.subject.slots.clone().unwrap_or_default();
         if !slots.is_disjoint(&view.coverage.unassigned) {

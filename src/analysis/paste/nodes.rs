@@ -85,7 +85,8 @@ pub(super) fn assign_to_nodes(parts: Vec<Part>, skipped: &mut Vec<Skipped>) -> V
             }
         }
     }
-    let (mut nodes, mut unknown) = (Vec::new(), 0);
+    let mut nodes = Vec::new();
+    let mut unknown = 0;
     for (identity, parts) in identified {
         let address = match &identity {
             Identity::Id(id) => addresses.get(id).or_else(|| find_prompt(&parts)).cloned(),

@@ -32,7 +32,8 @@ impl StopSimulation<'_> {
         let primary = &members[shard.primary];
         let (stopped_replicas, replicas): (Vec<usize>, Vec<usize>) =
             shard.replicas.iter().partition(|replica| stopped.contains(replica));
-        let (mut candidates, mut blocked) = (Vec::new(), Vec::new());
+        let mut candidates = Vec::new();
+        let mut blocked = Vec::new();
         for replica in &replicas {
             match self.promotion_blocker(*replica) {
                 None => candidates.push(&members[*replica]),
@@ -168,7 +169,8 @@ impl StopSimulation<'_> {
         }
         let stopped =
             view.members.iter().filter(|node| !node.slots.is_disjoint(&lost) && self.votes.contains(node.id));
-        let (left, quorum) = (self.votes.count() - stopped.count(), self.votes.count_needed());
+        let left = self.votes.count() - stopped.count();
+        let quorum = self.votes.count_needed();
         if left == self.votes.count() || left >= quorum {
             return;
         }
@@ -192,10 +194,12 @@ impl StopSimulation<'_> {
             return;
         }
         for migration in &self.context.history.migrations {
-            let (source, target) = (migration.source, migration.target);
+            let source = migration.source;
+            let target = migration.target;
             if let Some(end) = primaries.clone().find(|end| source == Some(end.id) || target == Some(end.id))
             {
-                let (source, target) = (self.context.end_label(source), self.context.end_label(target));
+                let source = self.context.end_label(source);
+                let target = self.context.end_label(target);
                 let slots = &migration.slots;
                 let shown = if slots.is_empty() { String::new() } else { format!(" {slots}") };
                 let summary = format!("Slot migration open: slots{shown} move from {source} to {target}.");
@@ -217,7 +221,8 @@ impl StopSimulation<'_> {
     }
 
     fn find_handover(&self, shard: &ShardRoles, stopped: &BTreeSet<usize>) -> Option<Handover> {
-        let (view, members) = (&self.context.view, &self.context.view.members);
+        let view = &self.context.view;
+        let members = &self.context.view.members;
         let primary = &members[shard.primary];
         let is_working = primary.is_up() && !view.is_flagged(primary);
         if !is_working && !self.restarted.contains(&shard.primary) {
@@ -239,7 +244,8 @@ impl StopSimulation<'_> {
 
     /// Whether a replica may get a handover. One that the plan has restarted has caught up. Migrations are a reason of their own.
     fn can_take_over(&self, replica: usize) -> bool {
-        let (view, member) = (self.context.view, self.member(replica));
+        let view = self.context.view;
+        let member = self.member(replica);
         match find_handover_obstacle(view, member, &[], find_lag(&self.context, member)) {
             Some(HandoverObstacle::NotReady(_)) => self.restarted.contains(&replica) || member.owns_slots(),
             obstacle => obstacle.is_none(),

@@ -20,7 +20,8 @@ pub(super) fn evaluate(context: &Context<'_>, votes: &Votes) -> StopAnswer {
     let mut reasons = Vec::new();
     reasons.extend(uncovered_slots(context));
     reasons.extend(slot_conflict(context));
-    let (reachable, all) = (votes.count(), context.view.voting_primaries().count());
+    let reachable = votes.count();
+    let all = context.view.voting_primaries().count();
     if !votes.has_quorum() {
         let summary = format!(
             "Quorum lost: {reachable} of {} {}, so no replica can take over.",

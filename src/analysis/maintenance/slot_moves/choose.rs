@@ -198,7 +198,8 @@ impl Planner<'_> {
 
     /// How much must move between which nodes.
     fn find_transfers(&self, mean: f64) -> Vec<Transfer> {
-        let (mut sources, mut targets) = (self.find_amounts(true, mean), self.find_amounts(false, mean));
+        let mut sources = self.find_amounts(true, mean);
+        let mut targets = self.find_amounts(false, mean);
         let mut transfers = Vec::new();
         while let (Some(source), Some(target)) = (sources.last_mut(), targets.last_mut()) {
             let amount = source.1.min(target.1);
@@ -262,15 +263,18 @@ impl Planner<'_> {
             let heavy = (HEAVY_FACTOR * mean).max(HEAVY_RATIO * total);
             // Heavy slots by load, then those of average load, then light ones, both in the order of their numbers.
             candidates.sort_by(|(_, one), (_, other)| {
-                let (one, other) = (one.get(self.measure), other.get(self.measure));
+                let one = one.get(self.measure);
+                let other = other.get(self.measure);
                 match one > heavy || other > heavy {
                     true => other.total_cmp(&one),
                     false => (other >= mean / 2.0).cmp(&(one >= mean / 2.0)),
                 }
             });
         }
-        let (mut left, mut bytes) = (transfer.amount, 0.0);
-        let (mut slots, mut refused) = (SlotSet::new(), None);
+        let mut left = transfer.amount;
+        let mut bytes = 0.0;
+        let mut slots = SlotSet::new();
+        let mut refused = None;
         // Slots without load move only if they are in the way of one that has some.
         let mut without_load = Vec::new();
         for (slot, load) in candidates {

@@ -61,7 +61,8 @@ pub fn measure_nodes(
     if let Some(reason) = lack.or_else(|| context.find_no_majority()) {
         return Err(reason);
     }
-    let (uncovered, conflicting) = (view.coverage.count_uncovered(), &view.coverage.conflicting);
+    let uncovered = view.coverage.count_uncovered();
+    let conflicting = &view.coverage.conflicting;
     if uncovered > 0 {
         let slots = format_count_with(uncovered, "slot has", "slots have");
         return Err(format!("{slots} no working owner: repair the cluster first"));
@@ -94,7 +95,8 @@ fn measure_node(
         ));
     }
     let keys = keys_by_slot(member, snapshot, statistics);
-    let (keys_total, dataset) = (keys.values().sum::<f64>(), snapshot.dataset_memory().unwrap_or(0) as f64);
+    let keys_total = keys.values().sum::<f64>();
+    let dataset = snapshot.dataset_memory().unwrap_or(0) as f64;
     let bytes = bytes_by_slot(snapshot, statistics);
     let work = weigh_slots(snapshot, statistics, context.interval.as_secs_f64());
     let work_total: f64 = work.values().sum();

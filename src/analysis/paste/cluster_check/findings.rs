@@ -133,7 +133,8 @@ fn list_orphans(report: &Report) -> Vec<&Address> {
 
 /// A node that redis-cli has not reached may claim slots, too, so a report with such a node cannot rule a split brain out.
 fn find_split_brain(report: &Report) -> Decision {
-    let (mut claimed, mut shared) = (SlotSet::new(), SlotSet::new());
+    let mut claimed = SlotSet::new();
+    let mut shared = SlotSet::new();
     let mut ids = BTreeSet::new();
     for (_, slots) in list_owners(report).filter(|(node, _)| ids.insert((&node.id, &node.address))) {
         shared = shared.union(&claimed.intersection(slots));

@@ -117,7 +117,8 @@ fn find_address_in_flags(words: &[&str]) -> Option<Address> {
     // A line with several commands is followed by the replies of several nodes.
     let client = words.iter().positions(|word| word.contains("-cli")).exactly_one().ok()?;
     let value = |flag: &str| words[client..].windows(2).find(|pair| pair[0] == flag).map(|pair| pair[1]);
-    let (host, port) = (value("-h"), value("-p"));
+    let host = value("-h");
+    let port = value("-p");
     host.or(port)?;
     parse_address(&format!("{}:{}", host.unwrap_or("127.0.0.1"), port.unwrap_or("6379")))
 }

@@ -62,8 +62,8 @@ fn find_statement(words: &[&str]) -> Option<Statement> {
             is_primary: mark.ends_with("M:"),
         },
         [list, count, "slots)", ..] if list.starts_with("slots:") => {
-            let (slots, count) =
-                (parse_slots(list.strip_prefix("slots:")?), count.trim_start_matches('(').parse());
+            let slots = parse_slots(list.strip_prefix("slots:")?);
+            let count = count.trim_start_matches('(').parse();
             Statement::Slots(slots.filter(|slots| count == Ok(slots.len())))
         }
         [list, ..] if list.starts_with("slots:[") => Statement::Slots(None),
@@ -85,7 +85,8 @@ fn find_statement(words: &[&str]) -> Option<Statement> {
             Statement::Agreement(false)
         }
         ["Node", address, "has", "slots", "in", state @ ("migrating" | "importing"), "state", rest @ ..] => {
-            let (address, slots) = (parse_masked_address(address), parse_open_slots(rest));
+            let address = parse_masked_address(address);
+            let slots = parse_open_slots(rest);
             Statement::OpenOnNode { address, is_importing: *state == "importing", slots }
         }
         ["following", "slots", "are", "open:", rest @ ..] => Statement::Open(parse_open_slots(rest)),

@@ -22,7 +22,8 @@ pub(super) fn parse_parts(parts: &[Part], address: Address, number: usize) -> No
         (CommandId::ClusterInfo, write_fields(parts, ReplyKind::ClusterInfo)),
         (CommandId::ClusterNodes, table),
     ];
-    let (sent_at, duration) = (MonotonicTime::default(), Duration::ZERO);
+    let sent_at = MonotonicTime::default();
+    let duration = Duration::ZERO;
     let mut replies = Replies::new(Target::Tcp(address), sent_at);
     for (command, text) in texts {
         let Some(text) = text else { continue };
@@ -44,7 +45,8 @@ pub(super) fn find_port(row: &str) -> Option<u16> {
 }
 
 fn write_table(table: &Part, own: &Address, number: usize) -> String {
-    let (host, port) = (&own.host, own.port);
+    let host = &own.host;
+    let port = own.port;
     let mut rows = Vec::new();
     for (id, row) in table.entries() {
         let mut columns = row.split(' ').map(str::to_owned).collect_vec();
