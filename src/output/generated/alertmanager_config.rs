@@ -142,7 +142,8 @@ fn format_routes() -> String {
     let mut shared = String::new();
     for check in CHECKS {
         let Some(other) = check.alerting.shares_page_with.and_then(find_check) else { continue };
-        let (name, other) = (alert_name(check), alert_name(other));
+        let name = alert_name(check);
+        let other = alert_name(other);
         shared += &format!(
             "        # With the label related_check, these two alerts report one problem, and so open one incident.
         - matchers: [alertname=\"{name}\", related_check=\"\"]

@@ -75,7 +75,8 @@ pub fn list_default_cells(check: &Check) -> [String; 5] {
 /// Writes each marked table of the reference, with the values of these clusters.
 pub fn write_check_tables(reference: &str, clusters: &[AnalysisSettings]) -> String {
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
-    let (mut text, mut lines) = (String::new(), reference.lines());
+    let mut text = String::new();
+    let mut lines = reference.lines();
     while let Some(line) = lines.next() {
         text.extend([line, "\n"]);
         let Some(codes) = line.strip_prefix(TABLE_START) else { continue };

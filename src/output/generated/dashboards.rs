@@ -41,7 +41,9 @@ pub fn generate_dashboards() -> [(&'static str, String); 3] {
 }
 
 fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
-    let (mut placed, mut id, mut y) = (Vec::new(), 1, 0);
+    let mut placed = Vec::new();
+    let mut id = 1;
+    let mut y = 0;
     for Section { title, is_closed, panels } in sections {
         let mut row = json!({ "id": id, "type": "row", "title": title, "collapsed": is_closed, "panels": [],
             "gridPos": { "x": 0, "y": y, "w": GRID_WIDTH, "h": 1 } });
@@ -90,7 +92,8 @@ fn share_width(line: &[Panel]) -> Vec<usize> {
 
 /// Formats JSON with short values on one line, and with titles first. `new_line` has the indentation.
 fn format_json(value: &Value, new_line: &str) -> String {
-    let (line, inner) = (value.to_string(), format!("{new_line} "));
+    let line = value.to_string();
+    let inner = format!("{new_line} ");
     let (open, close, mut items) = match value {
         _ if line.len() <= MAX_LINE_LENGTH => return line,
         Value::Array(items) => ('[', ']', Vec::from_iter(items.iter().map(|item| format_json(item, &inner)))),

@@ -146,7 +146,8 @@ pub(super) static METRICS: &[Metric] = &[
         "Voting primaries in the largest group of reachable nodes that see each other as alive; absent if \
          only the exporter misses a quorum",
         Cluster(|result| {
-            let (view, votes) = (&result.view, result.view.count_reachable_voting_primaries());
+            let view = &result.view;
+            let votes = result.view.count_reachable_voting_primaries();
             if_seen_now(result, votes)
                 .filter(|_| votes >= view.quorum() || !Votes::from_best_side(view).has_quorum())
         }),

@@ -76,7 +76,8 @@ impl Scrape {
 
     /// Returns a hash of everything in the samples of a row; `None` if there are no samples.
     pub fn hash_samples(&self, row: usize) -> Option<u64> {
-        let (mut hash, mut has_samples) = (FixedState::default().build_hasher(), false);
+        let mut hash = FixedState::default().build_hasher();
+        let mut has_samples = false;
         for cluster in self.list_clusters(row) {
             cluster.emit_metric(row, ROWS[row].metric, Duplicates::Kept, &mut |labels, value| {
                 labels.add_to_hash(&mut hash);
@@ -122,7 +123,9 @@ impl Collector for RowCollector {
             let Row { metric, name, help } = &ROWS[row];
             let name = FamilyName::parse(name);
             // The HELP and TYPE lines are written before the first sample, and omitted if there is none.
-            let (mut unopened, mut family, mut result) = (Some(&mut encoder), None, Ok(()));
+            let mut unopened = Some(&mut encoder);
+            let mut family = None;
+            let mut result = Ok(());
             for cluster in self.scrape.list_clusters(row) {
                 cluster.emit_metric(row, metric, Duplicates::Dropped, &mut |labels, value| {
                     if let Some(encoder) = unopened.take() {

@@ -21,7 +21,8 @@ pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator
             .keys_remaining
             .map_or_else(String::new, |keys| format!(", {} at the source", format_count(keys, "key")));
         let age = migration.started_at.map_or(0.0, |at| result.view.polled_at.seconds_since(at).max(0.0));
-        let (mechanism, age) = (migration.mechanism.as_str(), format_seconds(age));
+        let mechanism = migration.mechanism.as_str();
+        let age = format_seconds(age);
         format!("{slots} from {source} to {target} by {mechanism}, open for {age}{keys}")
     })
 }

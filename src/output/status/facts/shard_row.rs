@@ -29,7 +29,8 @@ pub(in crate::status) fn list_rows<'a>(
     shards: &'a [Shard],
     steps: usize,
 ) -> Vec<ShardRow<'a>> {
-    let (series, members) = (&result.history.shard_series, &result.view.members);
+    let series = &result.history.shard_series;
+    let members = &result.view.members;
     let mut rows = Vec::new();
     for shard in shards {
         let owners = shard.members.iter().filter(|index| members[**index].owns_slots());

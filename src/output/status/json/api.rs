@@ -188,7 +188,8 @@ fn stall_to_json(stall: &Stall) -> Json {
         StallCause::Eviction => "eviction",
         StallCause::Unknown => "unknown",
     };
-    let (node, id) = (&*stall.label, stall.node.to_string());
+    let node = &*stall.label;
+    let id = stall.node.to_string();
     json!({ "node": node, "node_id": id, "cause": cause, "command": stall.command(), "seconds": stall.seconds })
 }
 

@@ -9,9 +9,12 @@ use rce_analysis::incidents::{Basis, Incident, Period, Timeline};
 use rce_cluster::model::time::{MonotonicTime, Now};
 
 pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) -> Json {
-    let (now, harm, worst) = (status.now, &incident.harm, &incident.worst);
+    let now = status.now;
+    let harm = &incident.harm;
+    let worst = &incident.worst;
     let time = |at| to_seconds(at, now);
-    let (time_basis, requests_basis) = (incident.find_basis_of_time(), incident.find_basis_of_requests());
+    let time_basis = incident.find_basis_of_time();
+    let requests_basis = incident.find_basis_of_requests();
     let is_time_known = time_basis != Basis::Unknown;
     let ((peak, peak_basis), (lost_keys, keys_basis)) = (incident.find_peak(), incident.find_lost_keys());
     let (affected, (least_estimate, most_estimate)) =

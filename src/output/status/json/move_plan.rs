@@ -21,7 +21,8 @@ pub fn render_json(cluster: &str, plan: &MovePlan) -> Json {
             "commands": commands,
         })
     });
-    let (assumed, doubt) = (plan.assumed_goal(), find_doubt(plan));
+    let assumed = plan.assumed_goal();
+    let doubt = find_doubt(plan);
     json!({
         "version": 1,
         "cluster": cluster,

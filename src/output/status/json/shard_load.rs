@@ -13,7 +13,8 @@ pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String 
     let steps = series.map_or(0, ShardSeries::count_steps);
     let start =
         Json::from(series.map(|series| status.now.to_wall_time(series.find_start(steps)).as_seconds()));
-    let (name, stale) = (Json::from(status.name), status.is_stale());
+    let name = Json::from(status.name);
+    let stale = status.is_stale();
     let mut text = format!(
         r#"{{"version":{version},"name":{name},"stale":{stale},"start":{start},"step_seconds":{STEP_SECONDS},"shards":["#
     );

@@ -44,7 +44,8 @@ pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
 fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let api = format!("/api/v1/clusters/{}", encode_path_segment(status.name));
     let causes = Causes::new(&result.check_results, &result.view);
-    let (roots, shards) = (causes.group(), group_by_shard(&result.view));
+    let roots = causes.group();
+    let shards = group_by_shard(&result.view);
     let problems = causes.list_problems();
     let headline = Headline::new(result, &problems);
     html! {
@@ -114,9 +115,12 @@ fn render_overview(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
 
 /// Key figures of the cluster; those that indicate a problem are highlighted.
 fn render_key_figures(result: &PollResult) -> Markup {
-    let (view, coverage) = (&result.view, &result.view.coverage);
-    let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
-    let (votes, quorum) = (view.count_reachable_voting_primaries(), view.quorum());
+    let view = &result.view;
+    let coverage = &result.view.coverage;
+    let reachable = view.count_reachable();
+    let known = view.members.len().max(view.failed_seeds.len());
+    let votes = view.count_reachable_voting_primaries();
+    let quorum = view.quorum();
     let shards = view.count_shards();
     let migrating: u32 = result.history.migrations.iter().map(|migration| migration.slots.len().max(1)).sum();
     let partitions = match view.partitions.len() {

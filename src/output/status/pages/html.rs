@@ -137,7 +137,8 @@ pub(super) fn render_time_ago(at: MonotonicTime, now: Now) -> Markup {
 
 /// Renders how long something has lasted: `for 5 s`, with its start in UTC as tooltip.
 pub(super) fn render_duration(since: MonotonicTime, now: Now) -> Markup {
-    let (age, utc) = (now.monotonic.seconds_since(since).max(0.0), now.to_wall_time(since).to_rfc3339());
+    let age = now.monotonic.seconds_since(since).max(0.0);
+    let utc = now.to_wall_time(since).to_rfc3339();
     html! { "for " time datetime=(utc) title=(utc) { (format_seconds(age)) } }
 }
 

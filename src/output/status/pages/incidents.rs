@@ -57,7 +57,8 @@ pub(super) fn render_last(status: &ClusterStatus<'_>) -> Markup {
 
 /// Renders the page of one incident.
 pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> String {
-    let (clock, verdict) = (status.now.wall_clock, Verdict::Firing(incident.severity));
+    let clock = status.now.wall_clock;
+    let verdict = Verdict::Firing(incident.severity);
     let markdown = render_incident_markdown(status, incident);
     let content = html! {
         section.verdict.(verdict_class(verdict)) #verdict {

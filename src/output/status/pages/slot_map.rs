@@ -129,12 +129,15 @@ fn render_ranges(slots: &SlotSet, text: &str, per_range: bool) -> Markup {
 
 /// Returns the SVG path around a range of slots, which may span several rows of the grid.
 fn outline_path((first, last): (u16, u16)) -> String {
-    let (x, y) = (first % SLOTS_PER_ROW, first / SLOTS_PER_ROW);
-    let (right, bottom) = (last % SLOTS_PER_ROW + 1, last / SLOTS_PER_ROW + 1);
+    let x = first % SLOTS_PER_ROW;
+    let y = first / SLOTS_PER_ROW;
+    let right = last % SLOTS_PER_ROW + 1;
+    let bottom = last / SLOTS_PER_ROW + 1;
     if bottom == y + 1 {
         return format!("M{x} {y}H{right}V{bottom}H{x}z");
     }
-    let (second, before_last) = (y + 1, bottom - 1);
+    let second = y + 1;
+    let before_last = bottom - 1;
     format!("M{x} {y}H{SLOTS_PER_ROW}V{before_last}H{right}V{bottom}H0V{second}H{x}z")
 }
 

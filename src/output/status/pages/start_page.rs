@@ -107,7 +107,8 @@ fn render_row(verdict: Verdict, status: &ClusterStatus<'_>, labels: &ClusterLabe
 
 fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     let view = &result.view;
-    let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
+    let reachable = view.count_reachable();
+    let known = view.members.len().max(view.failed_seeds.len());
     html! {
         td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) (incidents::render_last(status)) }
         td.bad[reachable < known || known == 0] { (reachable) " of " (known) }

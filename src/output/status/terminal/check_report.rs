@@ -72,7 +72,8 @@ pub fn render_text<'a>(results: impl Iterator<Item = &'a PollResult>) -> String 
 }
 
 fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
-    let (view, verdict) = (&result.view, compute_verdict(result));
+    let view = &result.view;
+    let verdict = compute_verdict(result);
     writeln!(
         out,
         "{}: {}   {}{} of {} reachable, {}",
@@ -182,7 +183,8 @@ fn write_findings(
     options: &TextOptions,
 ) -> std::fmt::Result {
     let ReportedFinding { check_result, finding, since, cause, steps, last_resort } = &group[0];
-    let (severity, code) = (check_result.severity, check_result.check.code);
+    let severity = check_result.severity;
+    let code = check_result.check.code;
     let duration = match result.view.polled_at.seconds_since(*since) {
         age if age <= 0.0 => String::new(),
         _ if options.is_live => ", seen since this command started".to_owned(),
@@ -280,7 +282,8 @@ fn write_steps(
             let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };
             let prompt = if line.is_empty() { "" } else { "$ " };
             let mark = if comment.is_empty() { "" } else { "# " };
-            let (line, comment) = (options.paint(CYAN, line), replace_control_characters(comment));
+            let line = options.paint(CYAN, line);
+            let comment = replace_control_characters(comment);
             writeln!(out, "     {prompt}{line}{gap}{mark}{comment}")?;
         }
     }

@@ -10,8 +10,11 @@ const SHORT_CELL: usize = 12;
 
 /// Returns the text without markup. Only code and single words can be longer than `width`.
 pub fn render_plain_text(markdown: &str, width: usize) -> String {
-    let (mut out, mut text) = (String::new(), String::new());
-    let (mut head, mut cells, mut bullet) = (Vec::new(), Vec::new(), "");
+    let mut out = String::new();
+    let mut text = String::new();
+    let mut head = Vec::new();
+    let mut cells = Vec::new();
+    let mut bullet = "";
     for event in Parser::new_ext(markdown, Options::ENABLE_TABLES) {
         match event {
             Event::Text(part) => text += &part,
@@ -47,7 +50,8 @@ pub fn render_plain_text(markdown: &str, width: usize) -> String {
 
 /// The first cell is the title, and each other cell follows the name of its column.
 fn render_row(head: &[String], cells: &[String], width: usize) -> String {
-    let (mut short, mut long) = (Vec::new(), String::new());
+    let mut short = Vec::new();
+    let mut long = String::new();
     for (name, cell) in head.iter().zip(cells).skip(1).filter(|(_, cell)| !cell.is_empty()) {
         match cell.len() < SHORT_CELL {
             true => short.push(format!("{name}: {cell}")),

@@ -45,7 +45,8 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
             if plan.obstacle.is_none() { "No slot has to move." } else { "No slot moves." }
         )?;
     } else {
-        let (slots, bytes) = (format_count(moved.slots, "slot"), format_moved_bytes(plan, &moved));
+        let slots = format_count(moved.slots, "slot");
+        let bytes = format_moved_bytes(plan, &moved);
         let verb = choose_form(moved.slots, "moves", "move");
         let batches = match plan.batches.len() {
             1 => "one batch".to_owned(),
@@ -75,7 +76,8 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
 
 fn write_move(out: &mut String, plan: &MovePlan, slot_move: &Move) -> std::fmt::Result {
     let [source, target] = [slot_move.source, slot_move.target].map(|node| &plan.before[node].label);
-    let (slots, bytes) = (slot_move.slots.len(), format_moved_bytes(plan, &slot_move.load));
+    let slots = slot_move.slots.len();
+    let bytes = format_moved_bytes(plan, &slot_move.load);
     writeln!(out, "  {} with {bytes} from {source} to {target}", format_count(slots, "slot"))
 }
 

@@ -22,7 +22,8 @@ const MAX_LISTED: usize = 12;
 #[doc(hidden)]
 pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     write_to_string(|out| {
-        let (result, verdict) = (&paste.result, compute_paste_verdict(paste));
+        let result = &paste.result;
+        let verdict = compute_paste_verdict(paste);
         let scope = match verdict {
             Verdict::Ok => "no finding in pasted text",
             Verdict::Firing(Severity::P2 | Severity::P3) if paste.is_inconclusive => {

@@ -33,8 +33,8 @@ fn write_plan(out: &mut String, cluster: &str, plan: &RestartPlan) -> std::fmt::
         RestartStep::Restart(nodes) => nodes.len(),
         RestartStep::HandOver(_) => 0,
     });
-    let (nodes, steps) =
-        (format_count(restarts.sum::<usize>(), "node"), format_count(plan.steps.len(), "step"));
+    let nodes = format_count(restarts.sum::<usize>(), "node");
+    let steps = format_count(plan.steps.len(), "step");
     writeln!(out, "{cluster}: {nodes} can be restarted, in {steps}")?;
     for (step, number) in plan.steps.iter().zip(1..) {
         write_step(out, number, step)?;

@@ -55,7 +55,8 @@ pub(super) fn describe_omitted(timeline: &Timeline) -> Option<String> {
 }
 
 fn describe_affected(incident: &Incident, clock: WallClock) -> String {
-    let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
+    let harm = &incident.harm;
+    let basis = incident.find_basis_of_time();
     let Some(period) = harm.find_affected_clients() else {
         let text = if harm.affected.is_some() {
             "None, because no application was sending requests"
@@ -100,12 +101,13 @@ fn describe_requests(incident: &Incident) -> String {
 }
 
 fn describe_unserved(incident: &Incident) -> String {
-    let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
+    let harm = &incident.harm;
+    let basis = incident.find_basis_of_time();
     if harm.unserved_share <= 0.0 {
         return describe_nothing("None", basis);
     }
-    let (duration, share) =
-        (format_exact_duration(harm.unserved_seconds), format_percent(harm.unserved_share));
+    let duration = format_exact_duration(harm.unserved_seconds);
+    let share = format_percent(harm.unserved_share);
     format!("For {duration}, at worst {share} of the slots ({}).", basis.as_str())
 }
 

@@ -17,7 +17,8 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
     let clock = status.now.wall_clock;
     write_to_string(|out| {
         writeln!(out, "## Incident in {}\n", escape(status.name))?;
-        let (cause, cost) = (escape(&incident.describe_cause(clock)), incident.describe_cost());
+        let cause = escape(&incident.describe_cause(clock));
+        let cost = incident.describe_cost();
         writeln!(
             out,
             "**{}, {}.** {cause} {cost}\n",

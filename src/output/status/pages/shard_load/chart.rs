@@ -47,7 +47,8 @@ impl Chart {
     fn draw_line(&self, heights: impl Iterator<Item = Option<u8>>) -> String {
         let heights = Vec::from_iter(heights);
         write_to_string(|path| {
-            let (mut x, mut is_drawing) = (0, false);
+            let mut x = 0;
+            let mut is_drawing = false;
             for run in heights.chunk_by(PartialEq::eq) {
                 let width = run.len() * self.resolution;
                 match run[0] {

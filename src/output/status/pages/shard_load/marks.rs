@@ -79,12 +79,14 @@ pub(super) struct Marks<'a> {
 impl<'a> Marks<'a> {
     /// Collects the events of the last `steps` steps.
     pub(super) fn new(result: &'a PollResult, shards: &[Shard], steps: usize) -> Self {
-        let (history, view) = (&result.history, &*result.view);
+        let history = &result.history;
+        let view = &*result.view;
         let start = history.shard_series.find_start(steps);
         let mut events = history.event_log.newest_first();
         events.retain(|event| event.seen_at >= start);
         let mut marks = Vec::new();
-        let (mut groups, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut groups = Vec::new();
+        let mut seen = BTreeSet::new();
         for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
             let kind = Kind::from_event(&group[0].event);
             let is_repeated = identify_problem(&group[0].event).is_some_and(|problem| !seen.insert(problem));
@@ -172,7 +174,8 @@ fn render_list(marks: &[Mark<'_>], now: Now) -> Markup {
 
 /// Gives the marks their letters, from left to right. Each letter stands for at most so many seconds.
 fn assign_letters(marks: &mut [Mark<'_>], seconds: f64) {
-    let (mut letters, mut current) = ('A'..='Z', None);
+    let mut letters = 'A'..='Z';
+    let mut current = None;
     for mark in marks.iter_mut().sorted_by_key(|mark| mark.at) {
         current.take_if(|(_, since)| mark.at.seconds_since(*since) > seconds);
         mark.letter = current.get_or_insert_with(|| (letters.next().unwrap_or('Z'), mark.at)).0;
