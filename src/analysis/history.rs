@@ -73,7 +73,7 @@ impl History {
     ) -> (PreviousPoll, HistorySummary) {
         self.parse_cache.remove_unused();
         self.interval = interval;
-        let last = self.last_poll().cloned().filter(|_| !view.is_other_cluster);
+        let last = if view.is_other_cluster { None } else { self.last_poll().cloned() };
         self.continue_restore(view);
         if view.is_other_cluster {
             self.forget_cluster();

@@ -137,7 +137,9 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
         return Err(PasteError::TooLarge);
     }
     let mut found = Found::default();
-    texts.into_iter().try_for_each(|text| found.read_text(text))?;
+    for text in texts {
+        found.read_text(text)?;
+    }
     let Found { parts, reports, mut skipped, explanation, .. } = found;
     if parts::count_ids(&parts) > MAX_NODES {
         return Err(PasteError::TooManyNodes);
@@ -187,7 +189,8 @@ fn judge_nodes(
     for check_result in &mut result.check_results {
         check_result.since = vec![result.view.polled_at; check_result.state.findings().len()];
     }
-    (result.impact, result.notes) = (None, Vec::from_iter(addresses::note_addresses(nodes, report)));
+    result.impact = None;
+    result.notes = Vec::from_iter(addresses::note_addresses(nodes, report));
     let may_lack_slots = whole_tables.completeness.slots.is_incomplete() || report.is_some();
     PasteResult {
         is_inconclusive: decidable::is_inconclusive(&result, may_lack_slots, &settings.limits),

@@ -225,7 +225,8 @@ pub fn analyze_snapshots(
     history: &mut History,
 ) -> PollResult {
     let mut view = poll.joined.take().unwrap_or_else(|| poll.join(settings, history.last_view.as_deref()));
-    (view.wall_clock, view.own_pauses) = (poll.wall_clock, poll.own_pauses);
+    view.wall_clock = poll.wall_clock;
+    view.own_pauses = poll.own_pauses;
     history.name_hosts(&mut view);
     let other_clusters = &poll.other_clusters;
     let AnalysisSettings { cluster, interval, limits, expect, overrides, .. } = settings;
@@ -265,7 +266,8 @@ pub fn analyze_snapshots(
         split_brain_polls: limits.split_brain_polls as usize,
         is_resuming,
     });
-    (summary.service.observed, summary.service.unserved) = (totals.observed, totals.unserved);
+    summary.service.observed = totals.observed;
+    summary.service.unserved = totals.unserved;
     PollResult {
         cluster: cluster.clone(),
         interval: *interval,
@@ -294,7 +296,11 @@ pub fn analyze_snapshots(
 fn add_host_names(check_results: &mut [CheckResult], view: &ClusterView) {
     let has_remarks =
         !view.host_names.is_empty() || view.members.iter().any(|it| it.find_new_address().is_some());
-    for result in check_results.iter_mut().filter(|_| has_remarks) {
+    if !has_remarks {
+        return;
+    }
+
+    for result in check_results {
         let CheckState::Firing(findings) = &mut result.state else { continue };
         for finding in findings {
             finding.add_host_names(view);

@@ -83,7 +83,9 @@ impl CarriedFindings {
             {
                 let mut members =
                     Vec::from_iter(nodes.iter().filter_map(|label| view.member_by_label(label)));
-                if let Some(shard) = shard.as_ref().filter(|_| nodes.is_empty()) {
+                if nodes.is_empty()
+                    && let Some(shard) = shard
+                {
                     members.extend(owners.get(shard).into_iter().flatten());
                 }
                 for member in members.into_iter().filter(|member| member.info().is_some()) {

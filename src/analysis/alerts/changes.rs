@@ -69,7 +69,9 @@ impl FindingChanges {
                     observation.choose_changes(finding);
                 }
                 finding.changes.clone_from(&observation.changes);
-                if let Some(first) = finding.changes.first().filter(|_| finding.lacks_cause) {
+                if finding.lacks_cause
+                    && let Some(first) = finding.changes.first()
+                {
                     finding.summary += &format!(" At the same time, {}", first.describe_as_clause());
                 }
             }
@@ -93,7 +95,8 @@ impl Observation {
         if event_at.zip(self.event_at).is_some_and(|(new, old)| (new - old).abs() > OTHER_EVENT) {
             *self = Self::new(now);
         }
-        (self.last_seen, self.event_at) = (now, event_at);
+        self.last_seen = now;
+        self.event_at = event_at;
         let is_recent = now.duration_since(self.opened_at) <= SAME_TIME;
         if !is_recent {
             self.highest.clear();

@@ -99,7 +99,8 @@ impl<'a> Description<'a> {
 
     /// Whether one of these alerts has had the same steps before: that of its group, or that of an effect in the same shard.
     pub(super) fn is_told_by(&self, alerts: &[Alert]) -> bool {
-        let ((result, own), view) = (self.problem, self.poll.view);
+        let (result, own) = self.problem;
+        let view = self.poll.view;
         let mut due = alerts.iter().filter(|alert| alert.is_due);
         if own.group.is_some() {
             return due.any(|alert| alert.check == self.cause.0.check.code);
@@ -126,8 +127,10 @@ impl<'a> Description<'a> {
     /// Returns the text, and the same text without what changes with the time alone. `is_told`: whether another alert has had these
     /// steps before.
     pub(super) fn write(&self, is_told: bool) -> (Parts, Parts) {
-        let ((result, finding), (own_result, own)) = (self.cause, self.problem);
-        if let Some(group) = own.group.as_ref().filter(|_| !result.check.is(own_result.check))
+        let (result, finding) = self.cause;
+        let (own_result, own) = self.problem;
+        if let Some(group) = &own.group
+            && !result.check.is(own_result.check)
             && (is_told || result.severity < own_result.severity)
         {
             // Two people who get the same step would both follow it.

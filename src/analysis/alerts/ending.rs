@@ -175,11 +175,11 @@ impl Problem {
             .slots
             .as_ref()
             .is_some_and(|slots| slots.difference(&view.coverage.covered).is_empty());
-        let nodes = self
-            .nodes
-            .iter()
-            .filter(|_| self.check.steps.ends_split_brain || !is_served)
-            .filter_map(|id| view.member(*id));
+        if is_served && !self.check.steps.ends_split_brain {
+            return Vec::new();
+        }
+
+        let nodes = self.nodes.iter().filter_map(|id| view.member(*id));
         nodes.filter(|node| !node.is_up()).map(|node| &*node.label).collect()
     }
 

@@ -129,7 +129,8 @@ impl Problem {
         // With a longer time between polls, fewer polls confirm a finding.
         self.is_confirmed |= *polls >= needed
             || now.duration_since(*since) + POLL_JITTER >= DEFAULT_POLL_INTERVAL * (needed - 1);
-        (self.finding, self.seen_at) = (finding.clone(), now);
+        self.finding = finding.clone();
+        self.seen_at = now;
     }
 
     /// Whether the problem may still return: it is confirmed and recent, and its nodes are in the cluster.

@@ -58,7 +58,8 @@ impl ProblemTimes {
             _ if !is_there => {}
             Some((start, end)) if self.is_there => {
                 let unobserved = now.duration_since(*end).saturating_sub(step.max(hold.time / 2));
-                (*start, *end) = (start.plus(unobserved), now);
+                *start = start.plus(unobserved);
+                *end = now;
             }
             _ => self.spans.push((now, now)),
         }
@@ -69,7 +70,8 @@ impl ProblemTimes {
     /// Leaves out the time for which the exporter did not run.
     pub(super) fn skip(&mut self, absence: Duration) {
         for (start, end) in &mut self.spans {
-            (*start, *end) = (start.plus(absence), end.plus(absence));
+            *start = start.plus(absence);
+            *end = end.plus(absence);
         }
     }
 

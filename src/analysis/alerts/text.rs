@@ -50,7 +50,8 @@ pub(super) struct AlertText {
 impl AlertText {
     /// `is_told`: whether another alert has had the same steps before this one.
     pub(super) fn new(description: &Description<'_>, is_told: bool) -> Self {
-        let ((shown, parts), view) = (description.write(is_told), description.poll.view);
+        let (shown, parts) = description.write(is_told);
+        let view = description.poll.view;
         let (result, finding) = description.problem;
         Self {
             alarm: Some(shown.to_message()),
@@ -81,9 +82,11 @@ impl AlertText {
 
     /// Writes the text again if it is old enough. Until then there is none if its steps might delete the last copy of some keys.
     pub(super) fn renew(&mut self, description: &Description<'_>) {
-        let ((result, finding), now) = (description.problem, description.poll.view.polled_at);
+        let (result, finding) = description.problem;
+        let now = description.poll.view.polled_at;
         self.problem.follow(finding, description.poll.view);
-        self.has_returned |= self.end.take().is_some();
+        self.has_returned |= self.end.is_some();
+        self.end = None;
         self.end_since = None;
         if now.duration_since(self.renewed_at) < MIN_TIME {
             if description.find_guard().is_some_and(|guard| Some(guard) != self.guard) {
@@ -92,10 +95,13 @@ impl AlertText {
             return;
         }
         let (shown, parts) = description.write(self.is_told);
-        (self.guard, self.renewed_at) = (description.find_guard(), now);
+        self.guard = description.find_guard();
+        self.renewed_at = now;
         let is_recent = result.severity != Severity::P1 && now.duration_since(self.written_at) < MAX_AGE;
         if !is_recent || self.alarm.is_none() || !self.parts.is_like(&parts) {
-            (self.alarm, self.parts, self.written_at) = (Some(shown.to_message()), parts, now);
+            self.alarm = Some(shown.to_message());
+            self.parts = parts;
+            self.written_at = now;
         }
     }
 

@@ -84,9 +84,12 @@ impl Parts {
         let headline = shorten(&clean_sentences(headline), limit);
 
         let (mut text, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
-        if let (more, 1..) = take_steps(&steps[count..], MAX_LENGTH) {
+        let (more, more_count) = take_steps(&steps[count..], MAX_LENGTH);
+        if more_count > 0 {
             text += &format!("\n{more}");
-        } else if let Some(first) = first.filter(|_| count == 0) {
+        } else if count == 0
+            && let Some(first) = first
+        {
             text = format!("{FIRST_STEP}{}{MORE_STEPS}", shorten_step(first));
         }
         Self {

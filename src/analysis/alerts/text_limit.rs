@@ -32,7 +32,8 @@ pub(super) fn limit_texts(alerts: &mut [Alert]) {
     }
     order.sort_unstable();
     for (.., index) in order.into_iter().skip(MAX_TEXTS) {
-        (alerts[index].text, alerts[index].message) = (None, None);
+        alerts[index].text = None;
+        alerts[index].message = None;
     }
 }
 

@@ -41,7 +41,11 @@ impl History {
     /// file still waits for the nodes to reply.
     #[doc(hidden)]
     pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
-        let view = self.last_poll().filter(|_| self.restore.waiting.is_none())?;
+        if self.restore.waiting.is_some() {
+            return None;
+        }
+
+        let view = self.last_poll()?;
         let (events, added_events) = store_events(&self.event_log);
         Some(SavedState {
             polled_at: view.polled_at,
@@ -106,15 +110,16 @@ impl History {
     /// The view of the last poll of this process.
     #[doc(hidden)]
     pub fn last_poll(&self) -> Option<&Arc<ClusterView>> {
-        self.last_view.as_ref().filter(|_| !self.restore.is_view_stored)
+        if self.restore.is_view_stored { None } else { self.last_view.as_ref() }
     }
 
     /// Uses or drops the state when the first view shows which nodes the cluster has.
     pub(super) fn continue_restore(&mut self, view: &ClusterView) {
         self.restore.is_view_stored = false;
-        let Some(ids) = self.restore.unconfirmed_ids.take_if(|_| !view.node_tables.is_empty()) else {
+        if view.node_tables.is_empty() {
             return;
-        };
+        }
+        let Some(ids) = self.restore.unconfirmed_ids.take() else { return };
         let is_same = !view.is_other_cluster && is_same_cluster(ids.iter().copied(), view.ids());
         match self.restore.waiting.take() {
             Some(state) if is_same => {
@@ -123,7 +128,9 @@ impl History {
             }
             // A state without ids was saved while no node was known, and says nothing about another cluster.
             None if !is_same && !ids.is_empty() => {
-                (self.trackers, self.alerts, self.event_log) = Default::default();
+                self.trackers = Default::default();
+                self.alerts = Default::default();
+                self.event_log = Arc::default();
             }
             _ => {}
         }
@@ -134,7 +141,8 @@ impl History {
         self.event_log = Arc::new(restore_events(state.events, state.added_events, &self.event_log));
         let age = absence.max(self.restore.clock_error);
         if age <= MAX_AGE {
-            (self.trackers, self.alerts) = (state.trackers, state.alerts);
+            self.trackers = state.trackers;
+            self.alerts = state.alerts;
             self.trackers.resume(age);
             self.alerts.resume(absence);
         }

@@ -91,7 +91,9 @@ pub(super) fn restore_events(stored: StoredEvents, added: AddedEvents, newer: &E
             log.push(LoggedEvent { seen_at, event });
         }
     }
-    newer.newest_first().into_iter().rev().for_each(|logged| log.push(logged.clone()));
+    for logged in newer.newest_first().into_iter().rev() {
+        log.push(logged.clone());
+    }
     log
 }
 

@@ -41,7 +41,8 @@ impl Chart {
         let index = self.find_index(at);
         let share = share.map(|share| share as f32);
         if index >= self.points.len() {
-            self.points.resize(index, share.filter(|_| follows));
+            let share_in_between = if follows { share } else { None };
+            self.points.resize(index, share_in_between);
             self.points.push(None);
         }
         self.points[index] = find_higher(self.points[index], share);
@@ -51,13 +52,17 @@ impl Chart {
     /// Gives the points from a time up to the last poll at least this share.
     pub(super) fn raise_since(&mut self, at: MonotonicTime, share: f64) {
         let first = self.find_index(at);
-        self.points.iter_mut().skip(first).for_each(|point| *point = find_higher(*point, Some(share as f32)));
+        for point in self.points.iter_mut().skip(first) {
+            *point = find_higher(*point, Some(share as f32));
+        }
     }
 
     /// Makes the points from a time on unknown.
     pub(super) fn forget_since(&mut self, at: MonotonicTime) {
         let first = self.find_index(at);
-        self.points.iter_mut().skip(first).for_each(|point| *point = None);
+        for point in self.points.iter_mut().skip(first) {
+            *point = None;
+        }
     }
 
     /// Removes the points that begin after a time.

@@ -55,7 +55,7 @@ impl CheckPart {
         self.open.push(urgent.since);
         let findings = urgent.result.state.findings().iter().zip(&urgent.result.since);
         for (finding, _) in findings.filter(|(_, since)| **since == urgent.since) {
-            let shard = finding.subject.shard_in(view).filter(|_| self.shards.len() < MAX_SHARDS);
+            let shard = if self.shards.len() < MAX_SHARDS { finding.subject.shard_in(view) } else { None };
             self.shards.insert(shard.unwrap_or_default().into());
         }
     }
@@ -92,7 +92,8 @@ impl CheckPart {
             }
             return lines;
         };
-        (self.severity, self.seen.until) = (first.result.severity, now);
+        self.severity = first.result.severity;
+        self.seen.until = now;
         let was_listed = std::mem::replace(&mut self.is_listed, true);
         let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
         if let [urgent, others @ ..] = &new[..] {

@@ -36,9 +36,10 @@ impl Incident {
     }
 
     fn add_entry(&mut self, entry: Entry) {
-        match entry.at < self.started_at {
-            true => self.changes_before.add(entry, MAX_CHANGES),
-            false => self.events.add(entry, MAX_EVENTS),
+        if entry.at < self.started_at {
+            self.changes_before.add(entry, MAX_CHANGES);
+        } else {
+            self.events.add(entry, MAX_EVENTS);
         }
     }
 

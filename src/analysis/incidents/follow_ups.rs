@@ -114,7 +114,9 @@ impl FollowUps {
                 let at =
                     self.offered.iter().find(|known| known.includes(&step)).map_or(now, |known| known.at);
                 offered.push(FollowUp { at, ..step.clone() });
-                lasting.extend((is_begun || at.plus(min_age) <= now).then_some(step));
+                if is_begun || at.plus(min_age) <= now {
+                    lasting.push(step);
+                }
             }
             if urgent.result.check.steps.ends_split_brain && !lasting.is_empty() {
                 let kinds = [EffectKind::Save, EffectKind::Hold, EffectKind::Reconnect];
@@ -152,7 +154,8 @@ impl FollowUps {
             let steps = Arc::make_mut(&mut self.steps);
             let is_kept = |known: &FollowUp| !step.includes(known) || (known.check != step.check && is_known);
             if let Some(known) = steps.iter_mut().find(|known| known.includes(step) && is_kept(known)) {
-                (known.at, known.is_done) = (step.at, false);
+                known.at = step.at;
+                known.is_done = false;
                 continue;
             }
             let position =

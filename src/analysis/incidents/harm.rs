@@ -96,7 +96,7 @@ impl Harm {
 
     /// The time in which clients were affected; `None` also if no application has sent requests then.
     pub fn find_affected_clients(&self) -> Option<Period> {
-        self.affected.filter(|_| self.requests.is_any_likely())
+        if self.requests.is_any_likely() { self.affected } else { None }
     }
 
     /// Widens the estimate if the load at a time after the failures differs from that before them. It has changed in between.
@@ -150,7 +150,7 @@ impl Harm {
 
     /// Adds a period in which each poll would have shown these failures.
     pub(super) fn add_period(&mut self, period: Period, failures: ClientFailures, interval: Duration) {
-        if self.last_at() < Some(period.from) {
+        if self.last_at().is_none_or(|last| last < period.from) {
             self.skip_to(period.from);
         }
         while let Some(last) = self.last_at().filter(|last| *last < period.until) {

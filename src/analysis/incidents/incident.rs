@@ -200,7 +200,9 @@ impl Incident {
     ) {
         let now = poll.view.polled_at;
         let own = self.select_own(findings);
-        if let Some(absence) = absence.filter(|_| self.ended_at.is_none() || !own.is_empty()) {
+        if let Some(absence) = absence
+            && (self.ended_at.is_none() || !own.is_empty())
+        {
             self.add_absence(absence);
         }
         for (code, part) in &mut self.parts {
@@ -223,7 +225,9 @@ impl Incident {
         }
         self.rank = own.iter().map(|urgent| urgent.result.rank()).min();
         if !own.is_empty() {
-            (self.last_seen, self.ended_at, self.is_end_known) = (now, None, true);
+            self.last_seen = now;
+            self.ended_at = None;
+            self.is_end_known = true;
         } else if self.ended_at.is_none() && !poll.is_resuming {
             self.is_end_known = now.duration_since(self.last_seen) <= poll.interval * MAX_POLL_INTERVALS;
             self.ended_at = Some(if self.is_end_known { now } else { self.last_seen });
@@ -292,7 +296,8 @@ impl Incident {
     /// Lets it begin at the first of the events that a finding sums up, and count the failures since then again.
     pub(super) fn begin_earlier(&mut self, at: MonotonicTime, samples: &mut Samples, interval: Duration) {
         let has_first_failures = samples.release_since(at, interval * 2);
-        (self.started_at, self.chart) = (at, Chart::new(at.minus(LOOKBACK), interval));
+        self.started_at = at;
+        self.chart = Chart::new(at.minus(LOOKBACK), interval);
         self.harm = Harm::default();
         self.harm.has_gaps = !has_first_failures;
         for entry in self.changes_before.take_since(at) {
@@ -314,11 +319,14 @@ impl Incident {
             return;
         }
         let Some((since, before)) = self.unreachable.take() else { return };
-        if let Some((outage, failures)) = outage.take_if(|it| it.was_blind).zip(poll.total_failures) {
+        let unseen_outage = outage.take_if(|it| it.was_blind);
+        if let Some(outage) = unseen_outage
+            && let Some(failures) = poll.total_failures
+        {
             self.harm = *before;
             self.harm.add_period(outage.period, failures, interval);
             self.chart.raise_since(since, self.harm.last_share());
-        } else if has_kept_running(view, since) && self.harm.last_at() >= Some(since) {
+        } else if has_kept_running(view, since) && self.harm.last_at().is_some_and(|last| last >= since) {
             self.harm = *before;
             if self.harm.last_at().is_none() {
                 self.harm.skip_to(since.minus(interval));

@@ -79,7 +79,12 @@ impl Samples {
     /// Lets an incident take the samples since a time again. Returns whether they show failures within `slack` of that time.
     pub(super) fn release_since(&mut self, since: MonotonicTime, slack: Duration) -> bool {
         let first = since.minus(LOOKBACK);
-        self.0.iter_mut().filter(|sample| sample.at > first).for_each(|sample| sample.is_taken = false);
+        for sample in &mut self.0 {
+            if sample.at > first {
+                sample.is_taken = false;
+            }
+        }
+
         self.0.iter().any(|sample| sample.is_harmful() && (first..=since.plus(slack)).contains(&sample.at))
     }
 

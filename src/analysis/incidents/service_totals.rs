@@ -22,7 +22,9 @@ pub(crate) struct SlotSeconds {
 impl SlotSeconds {
     fn add(&mut self, other: Self) {
         self.observed += other.observed;
-        self.unserved.iter_mut().zip(other.unserved).for_each(|(sum, more)| *sum += more);
+        for (sum, more) in self.unserved.iter_mut().zip(other.unserved) {
+            *sum += more;
+        }
     }
 
     fn add_served(&mut self, slots: u32, seconds: f64) {

@@ -74,8 +74,12 @@ impl Incident {
         let worst = with_changes
             .clone()
             .find(|it| *it.result.check.code == *self.worst.check && it.since <= self.worst.at);
-        let other =
-            with_changes.min_by_key(|urgent| urgent.result.rank()).filter(|_| self.changes.is_empty());
+        let other = if self.changes.is_empty() {
+            with_changes.min_by_key(|urgent| urgent.result.rank())
+        } else {
+            None
+        };
+
         if let Some(urgent) = worst.or(other) {
             self.changes.clone_from(&urgent.finding.changes);
         }

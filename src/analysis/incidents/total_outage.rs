@@ -66,8 +66,9 @@ impl OutageProof {
         if let Some(own) =
             self.0.filter(|own| later.first_poll.duration_since(own.period.until) <= SHORT_ABSENCE)
         {
-            (later.period.from, later.first_poll, later.had_slots) =
-                (own.period.from, own.first_poll, own.had_slots);
+            later.period.from = own.period.from;
+            later.first_poll = own.first_poll;
+            later.had_slots = own.had_slots;
         }
         self.0 = Some(later);
     }

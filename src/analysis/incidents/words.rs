@@ -34,10 +34,8 @@ impl Incident {
 
     /// A time of day in UTC, with its date if that is not the one of the start.
     pub fn describe_moment(&self, at: MonotonicTime, clock: WallClock) -> String {
-        let ((date, time), (first_date, _)) = (
-            clock.to_wall_time(at).to_date_and_time(),
-            clock.to_wall_time(self.started_at).to_date_and_time(),
-        );
+        let (date, time) = clock.to_wall_time(at).to_date_and_time();
+        let (first_date, _) = clock.to_wall_time(self.started_at).to_date_and_time();
         if date == first_date { time } else { format!("{date} {time}") }
     }
 
@@ -54,20 +52,22 @@ impl Incident {
     pub fn describe_cost(&self) -> String {
         let sum = &self.harm.requests;
         let is_vague = sum.count().is_none() && sum.most().is_some_and(|most| most > sum.least * MAX_FACTOR);
-        let requests = match (self.harm.peak, self.describe_failed_requests().filter(|_| !is_vague)) {
-            (Some(peak), count) => {
-                let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
-                format!("At worst {} commands failed{total}.", describe_share(peak.share))
-            }
-            (None, _) if self.harm.affected.is_none() && self.harm.unserved_seconds >= 1.0 => format!(
+        let count = if is_vague { None } else { self.describe_failed_requests() };
+
+        let requests = if let Some(peak) = self.harm.peak {
+            let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
+            format!("At worst {} commands failed{total}.", describe_share(peak.share))
+        } else if self.harm.affected.is_none() && self.harm.unserved_seconds >= 1.0 {
+            format!(
                 "Short gaps in service took {} in total. The servers do not show whether requests have timed out.",
                 format_exact_duration(self.harm.unserved_seconds)
-            ),
-            (None, _) => match self.find_basis_of_time() {
-                Basis::Unknown => "It is not known whether clients were affected.".to_owned(),
-                _ if self.harm.affected.is_some() => self.describe_unserved_slots(),
-                _ => "No failed requests were seen.".to_owned(),
-            },
+            )
+        } else if self.find_basis_of_time() == Basis::Unknown {
+            "It is not known whether clients were affected.".to_owned()
+        } else if self.harm.affected.is_some() {
+            self.describe_unserved_slots()
+        } else {
+            "No failed requests were seen.".to_owned()
         };
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
     }
@@ -91,9 +91,10 @@ impl Incident {
     fn describe_shorter_harm(&self) -> String {
         let seconds = self.harm.affected_seconds;
         let whole = self.last_seen.seconds_since(self.started_at);
-        match self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
-            true => format!("Clients were affected for {}. ", format_exact_duration(seconds)),
-            false => String::new(),
+        if self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
+            format!("Clients were affected for {}. ", format_exact_duration(seconds))
+        } else {
+            String::new()
         }
     }
 
@@ -172,8 +173,10 @@ impl Incident {
 
     /// The number of failed requests; `None` unless it is known to within a fifth.
     pub fn count_failed_requests(&self) -> Option<u64> {
-        let count = self.harm.requests.count().filter(|_| self.find_basis_of_requests() != Basis::Unknown);
-        count.map(|count| count.round() as u64)
+        if self.find_basis_of_requests() == Basis::Unknown {
+            return None;
+        }
+        self.harm.requests.count().map(|count| count.round() as u64)
     }
 
     /// The highest share of failing requests, and how it was found.

@@ -16,12 +16,16 @@ pub fn needs_names(view: &ClusterView, reader: Reader) -> bool {
 
 /// The same plan with commands that name the nodes, if the reader needs them.
 pub fn name_nodes_in_plan(mut plan: RestartPlan, view: &ClusterView, reader: Reader) -> RestartPlan {
-    for step in plan.steps.iter_mut().filter(|_| needs_names(view, reader)) {
+    if !needs_names(view, reader) {
+        return plan;
+    }
+
+    for step in &mut plan.steps {
         match step {
             RestartStep::HandOver(handover) => {
                 // `repair promote` waits for its result.
-                (handover.command, handover.wait_command) =
-                    (write_handover(handover, view, reader), String::new());
+                handover.command = write_handover(handover, view, reader);
+                handover.wait_command = String::new();
             }
             RestartStep::Restart(nodes) => {
                 for node in nodes {
@@ -39,8 +43,10 @@ pub fn name_nodes_in_plan(mut plan: RestartPlan, view: &ClusterView, reader: Rea
 
 /// The handovers of an answer for a person who has no shell; empty if its own commands are enough. These stay, because hooks read them.
 pub fn list_named_handovers(answer: &StopAnswer, view: &ClusterView) -> Vec<String> {
-    let handovers = answer.handovers.iter().filter(|_| needs_names(view, Reader::Person));
-    handovers.map(|handover| write_handover(handover, view, Reader::Person)).collect()
+    if !needs_names(view, Reader::Person) {
+        return Vec::new();
+    }
+    answer.handovers.iter().map(|handover| write_handover(handover, view, Reader::Person)).collect()
 }
 
 fn write_handover(handover: &Handover, view: &ClusterView, reader: Reader) -> String {
@@ -56,5 +62,8 @@ fn write_name(view: &ClusterView, member: &Member) -> String {
     let pod = view.pod_of(member).map(|pod| pod.name.to_owned());
     let names = NodeNames { nodes: Vec::from_iter(pod.clone()), zones: Vec::new() };
     let is_unique = select_nodes(view, &names).members == Vec::from_iter(view.index_of(member.id));
-    pod.filter(|_| is_unique).unwrap_or_else(|| format!("{:.8}", member.id.to_string()))
+    match pod {
+        Some(pod) if is_unique => pod,
+        _ => format!("{:.8}", member.id.to_string()),
+    }
 }

@@ -154,7 +154,9 @@ impl<'a> StopSimulation<'a> {
             let handovers = self.find_handovers(&shards, &stopped);
             let mut after = shards;
             for handover in &handovers {
-                after.iter_mut().for_each(|shard| shard.promote(handover.replica));
+                for shard in &mut after {
+                    shard.promote(handover.replica);
+                }
             }
             if !handovers.is_empty() && self.evaluate(&after, &stopped).verdict() == Answer::Yes {
                 answer.risks.extend(handovers.iter().flat_map(|handover| self.find_differences(handover)));
@@ -245,7 +247,9 @@ impl<'a> StopSimulation<'a> {
         if answer.verdict() == Answer::CannotTell {
             return answer;
         }
-        shards.iter().for_each(|shard| self.evaluate_shard(shard, stopped, &mut answer));
+        for shard in shards {
+            self.evaluate_shard(shard, stopped, &mut answer);
+        }
         self.evaluate_quorum(shards, stopped, &mut answer);
         self.evaluate_migrations(stopped, &mut answer);
         self.evaluate_last_copies(stopped, &mut answer);

@@ -150,7 +150,10 @@ impl Report {
 
     /// The address that redis-cli was given.
     fn find_seed(&self) -> Option<&Address> {
-        self.nodes.first().filter(|_| self.has_start).map(|node| &node.address)
+        if !self.has_start {
+            return None;
+        }
+        self.nodes.first().map(|node| &node.address)
     }
 
     pub(super) fn describe(&self) -> JudgedReply {

@@ -55,7 +55,9 @@ pub(super) fn restrict(
     };
     if let CheckState::Firing(findings) = &mut state {
         // How many commands fail depends on a setting.
-        findings.iter_mut().for_each(|finding| finding.impact = None);
+        for finding in findings {
+            finding.impact = None;
+        }
     }
     state
 }
@@ -64,8 +66,10 @@ pub(super) fn restrict(
 /// of nodes is cut off or filtered.
 pub(super) fn is_inconclusive(result: &PollResult, may_lack_slots: bool, limits: &Limits) -> bool {
     let is_unknown = |result: &&CheckResult| matches!(result.state, CheckState::Unknown(_));
-    let is_full =
-        result.view.replying_nodes().any(|node| node.used_memory_share() > Some(limits.memory_used_ratio));
+    let is_full = result
+        .view
+        .replying_nodes()
+        .any(|node| node.used_memory_share().is_some_and(|share| share > limits.memory_used_ratio));
     let has_sign = |it: &CheckResult| {
         (it.check.is(&SLOTS_UNCOVERED) && may_lack_slots) || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
     };

@@ -75,7 +75,9 @@ fn scan_lines<'t>(
 ) {
     let mut scanner = Scanner { add, owners, is_ended: false, row: Vec::new(), row_line: 0 };
     for (number, line) in lines {
-        clean_line(&line).split('\n').for_each(|line| scanner.scan_line(number, line));
+        for line in clean_line(&line).split('\n') {
+            scanner.scan_line(number, line);
+        }
         if scanner.is_ended {
             return;
         }
@@ -135,7 +137,10 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
 
     /// Whether these words at the beginning of a line are the rest of a row that was wrapped.
     fn is_continued_by(&self, words: &[&str]) -> bool {
-        let Some(first) = words.first().filter(|_| !self.row.is_empty()) else { return false };
+        if self.row.is_empty() {
+            return false;
+        }
+        let Some(first) = words.first() else { return false };
         if self.row.len() >= COLUMNS {
             return words.iter().all(|word| is_slots(word))
                 && !words.iter().all(|word| self.is_stray_number(word));

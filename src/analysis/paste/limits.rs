@@ -44,9 +44,10 @@ pub(super) fn describe_limits(
     if completeness.rows == Certainty::Unconfirmed {
         limits.push("Lines of a node table may be cut off or filtered out. CLUSTER INFO from the same node shows whether it is complete.");
     }
-    limits.push(match kinds.contains(&ReplyKind::Info) {
-        true => "Memory, persistence and replication are judged only for nodes whose INFO is in the text.",
-        false => "The text has no INFO, so nothing is known about memory, persistence, replication and keys.",
+    limits.push(if kinds.contains(&ReplyKind::Info) {
+        "Memory, persistence and replication are judged only for nodes whose INFO is in the text."
+    } else {
+        "The text has no INFO, so nothing is known about memory, persistence, replication and keys."
     });
     let mut limits: Vec<String> = limits.into_iter().map(str::to_owned).collect();
     if let Certainty::Incomplete(why) = &completeness.rows {

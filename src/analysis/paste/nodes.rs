@@ -119,9 +119,10 @@ fn merge_groups(known: &mut Vec<Part>, mut later: Vec<Part>) -> Vec<Part> {
         let rows = new.entries().count();
         rows < old.entries().count() && (new.is_partial() || rows == 1)
     });
-    let replaced = match is_selection {
-        true => later.extract_if(.., |new| repeats_any(known, new)).collect(),
-        false => known.extract_if(.., |old| repeats_any(&later, old)).collect(),
+    let replaced = if is_selection {
+        later.extract_if(.., |new| repeats_any(known, new)).collect()
+    } else {
+        known.extract_if(.., |old| repeats_any(&later, old)).collect()
     };
     known.extend(later);
     replaced
@@ -168,7 +169,7 @@ fn identify(group: &[Part], addresses: &BTreeMap<String, Address>) -> Option<Ide
     let prompt = find_prompt(group);
     let is_remote = prompt.is_some_and(|prompt| !is_loopback(&prompt.host));
     let ports: BTreeSet<u16> = addresses.values().map(|address| address.port).collect();
-    let port = find_port(group).filter(|_| !is_remote && ports.len() > 1);
+    let port = if !is_remote && ports.len() > 1 { find_port(group) } else { None };
     let at_prompt = addresses.iter().filter(|(_, address)| Some(*address) == prompt).exactly_one().ok();
     let at_port = addresses.iter().filter(|(_, address)| Some(address.port) == port).exactly_one().ok();
     if let Some((id, _)) = at_prompt.or(at_port) {

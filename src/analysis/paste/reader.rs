@@ -42,10 +42,10 @@ impl Found {
             ..Reader::default()
         };
         find_items(&content, |number, item| {
-            self.entries += usize::from(matches!(
-                item,
-                Item::Row(_) | Item::Field(..) | Item::FieldInSentence(..) | Item::Statement(_)
-            ));
+            if matches!(item, Item::Row(_) | Item::Field(..) | Item::FieldInSentence(..) | Item::Statement(_))
+            {
+                self.entries += 1;
+            }
             match item {
                 Item::Field(key, _) if unfinished == Some((number, &key)) => {
                     reader.skip(number, SkipReason::MayBeCutOff);
@@ -149,7 +149,8 @@ impl Reader {
             }
             Item::EndOfTable => {
                 if let Some(table) = self.find_open_table() {
-                    (table.kind, table.lines.last) = (ReplyKind::NodesConf, number);
+                    table.kind = ReplyKind::NodesConf;
+                    table.lines.last = number;
                 }
                 self.end_part();
             }
@@ -160,7 +161,8 @@ impl Reader {
                     self.end_part();
                 }
                 if origin.is_heading {
-                    (self.heading, self.command) = (origin, Origin::default());
+                    self.heading = origin;
+                    self.command = Origin::default();
                 } else {
                     self.command = origin;
                 }
@@ -190,7 +192,9 @@ impl Reader {
             let other = self.reports.add(report).map(Skipped::from);
             self.is_last_report_open = self.reports.best.as_ref().is_some_and(|best| best.lines == lines);
             self.skipped.extend(other);
-        } else if let Some(last) = self.reports.best.as_mut().filter(|_| self.is_last_report_open) {
+        } else if self.is_last_report_open
+            && let Some(last) = &mut self.reports.best
+        {
             last.take_errors(report);
         } else {
             self.skip_lines(report.lines, SkipReason::NotRecognised);
@@ -299,6 +303,7 @@ impl Reader {
 
     fn end_part(&mut self) {
         self.end_piece();
-        (self.is_last_part_open, self.is_after_gap) = (false, false);
+        self.is_last_part_open = false;
+        self.is_after_gap = false;
     }
 }

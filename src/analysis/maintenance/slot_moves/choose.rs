@@ -265,9 +265,10 @@ impl Planner<'_> {
             candidates.sort_by(|(_, one), (_, other)| {
                 let one = one.get(self.measure);
                 let other = other.get(self.measure);
-                match one > heavy || other > heavy {
-                    true => other.total_cmp(&one),
-                    false => (other >= mean / 2.0).cmp(&(one >= mean / 2.0)),
+                if one > heavy || other > heavy {
+                    other.total_cmp(&one)
+                } else {
+                    (other >= mean / 2.0).cmp(&(one >= mean / 2.0))
                 }
             });
         }
@@ -360,7 +361,8 @@ impl Planner<'_> {
 fn merge_small_amounts(mut nodes: Vec<(usize, f64)>, unit: f64) -> Vec<(usize, f64)> {
     let mut small: Vec<_> = nodes.extract_if(.., |(_, amount)| *amount < unit / 2.0).collect();
     let mut rest: f64 = small.iter().map(|(_, amount)| amount).sum();
-    while let Some((node, _)) = small.pop().filter(|_| rest >= unit / 2.0) {
+    while rest >= unit / 2.0 {
+        let Some((node, _)) = small.pop() else { break };
         nodes.insert(0, (node, unit.min(rest)));
         rest -= unit.min(rest);
     }

@@ -109,12 +109,12 @@ fn find_uncovered_slots(report: &Report) -> Decision {
             orphans.iter().join(", ")
         );
     }
-    details += match report.unreachable.is_empty() {
-        true if report.has_all_nodes() && report.nodes.len() == 1 => " The node knows no other working node.",
-        true => " There is no owner, or the owner is flagged as FAIL.",
-        false => {
-            " The owner may be a node that redis-cli did not reach. If only redis-cli is cut off from it, clients are not affected."
-        }
+    details += if !report.unreachable.is_empty() {
+        " The owner may be a node that redis-cli did not reach. If only redis-cli is cut off from it, clients are not affected."
+    } else if report.has_all_nodes() && report.nodes.len() == 1 {
+        " The node knows no other working node."
+    } else {
+        " There is no owner, or the owner is flagged as FAIL."
     };
     let subject = Subject { slots: missing.clone(), ..Subject::cluster() };
     let finding =
@@ -125,10 +125,18 @@ fn find_uncovered_slots(report: &Report) -> Decision {
 
 /// The replicas whose primary is missing: by the warnings of redis-cli, and by its list of nodes if that is whole.
 fn list_orphans(report: &Report) -> Vec<&Address> {
-    let ids: BTreeSet<&String> = report.nodes.iter().map(|node| &node.id).collect();
-    let listed = report.nodes.iter().filter(|node| node.primary.as_ref().is_some_and(|id| !ids.contains(id)));
-    let listed = listed.filter(|_| report.has_all_nodes()).map(|node| &node.address);
-    listed.chain(&report.orphans).sorted().dedup().collect()
+    let mut orphans = Vec::new();
+    if report.has_all_nodes() {
+        let ids: BTreeSet<&String> = report.nodes.iter().map(|node| &node.id).collect();
+        let listed =
+            report.nodes.iter().filter(|node| node.primary.as_ref().is_some_and(|id| !ids.contains(id)));
+        orphans.extend(listed.map(|node| &node.address));
+    }
+
+    orphans.extend(&report.orphans);
+    orphans.sort();
+    orphans.dedup();
+    orphans
 }
 
 /// A node that redis-cli has not reached may claim slots, too, so a report with such a node cannot rule a split brain out.

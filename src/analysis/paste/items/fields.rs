@@ -69,7 +69,10 @@ fn find_item(words: &[&str], at: usize) -> Option<Item> {
     let next = words.get(at + 1).copied();
     if words[at] == "#" {
         let is_title = words.get(at + 2).is_some_and(|word| *word != "#" && split_field(word).is_none());
-        return find_section(next?).filter(|_| !is_title).map(Item::Section);
+        if is_title {
+            return None;
+        }
+        return find_section(next?).map(Item::Section);
     }
     let (key, value) = split_field(words[at])?;
     let value = match next.filter(|word| *word != "#" && split_field(word).is_none()) {

@@ -69,10 +69,13 @@ pub(super) fn find_origin(words: &[&str]) -> Option<Origin> {
     if prompt.is_none() && !is_command && !is_heading(words) {
         return None;
     }
-    let address = prompt.clone().or_else(|| match is_command {
-        true => find_address_in_flags(words),
-        false => words.iter().find_map(|word| find_address_in_heading(word)),
-    });
+    let address = if prompt.is_some() {
+        prompt.clone()
+    } else if is_command {
+        find_address_in_flags(words)
+    } else {
+        words.iter().find_map(|word| find_address_in_heading(word))
+    };
     Some(Origin {
         name: build_name(&words.iter().filter(|word| !OUTPUT_FLAGS.contains(word)).join(" ")).into(),
         address,

@@ -116,7 +116,9 @@ fn parse_masked_address(word: &str) -> Address {
 fn parse_slots(list: &str) -> Option<SlotSet> {
     let ranges =
         list.split(',').map(|range| range.trim_matches(['[', ']'])).filter(|range| !range.is_empty());
-    ranges.map(|range| parse::parse_slot_range(range).filter(|_| parse::is_slot_range(range))).collect()
+    ranges
+        .map(|range| if parse::is_slot_range(range) { parse::parse_slot_range(range) } else { None })
+        .collect()
 }
 
 /// Parses the first word as `12000,12001.`. Without the full stop, the last number of several may be cut off.

@@ -66,14 +66,18 @@ pub(super) fn join_lines(text: &str, width: Option<usize>) -> impl Iterator<Item
     std::iter::from_fn(move || {
         let (number, first) = lines.next()?;
         let mut joined = Cow::Borrowed(first);
-        let Some(width) = width.filter(|_| begins_with_row(first)) else { return Some((number, joined)) };
+        let width = match width {
+            Some(width) if begins_with_row(first) => width,
+            _ => return Some((number, joined)),
+        };
         // Indentation and quotation marks stand before each line of the row.
         let margin = first.strip_suffix(first.trim_start_matches(['>', ' '])).unwrap_or_default();
         let mut length = first.chars().count();
-        while (length == width || length + 1 == width)
-            && let Some((_, line)) = lines.next_if(|(_, line)| is_rest_of_row(line))
-        {
-            joined.to_mut().push_str(if length < width { " " } else { "" });
+        while length == width || length + 1 == width {
+            let Some((_, line)) = lines.next_if(|(_, line)| is_rest_of_row(line)) else { break };
+            if length < width {
+                joined.to_mut().push(' ');
+            }
             joined.to_mut().push_str(line.strip_prefix(margin).unwrap_or(line));
             length = line.chars().count();
         }
@@ -101,7 +105,8 @@ fn find_owners(text: &str, width: Option<usize>) -> SlotOwners {
         if let Item::Row(row) = item
             && let Some(row) = parse_node_row(&row)
         {
-            (owners.rows, owners.sum) = (owners.rows + 1, owners.sum + u64::from(row.slots.len()));
+            owners.rows += 1;
+            owners.sum += u64::from(row.slots.len());
             owners.all.insert_all(&row.slots);
             owners.by_node.entry(row.id).or_default().insert_all(&row.slots);
         }
