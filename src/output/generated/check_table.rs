@@ -101,9 +101,10 @@ pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) 
             let mut by_value = group_by(&clusters, |cluster| cluster.format_value(check, key));
             by_value.remove(&defaults.format_value(check, key));
             for (value, group) in by_value {
-                let names = match group.len() == clusters.len() {
-                    true => "all clusters".to_owned(),
-                    false => escape_markdown(&group.iter().map(|it| &it.settings.cluster).join(", ")),
+                let names = if group.len() == clusters.len() {
+                    "all clusters".to_owned()
+                } else {
+                    escape_markdown(&group.iter().map(|it| &it.settings.cluster).join(", "))
                 };
                 changes +=
                     &format!("- `{}`: `{key}` is {} for {names}.\n", check.code, escape_markdown(&value));

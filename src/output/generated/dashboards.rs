@@ -47,14 +47,20 @@ fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
     for Section { title, is_closed, panels } in sections {
         let mut row = json!({ "id": id, "type": "row", "title": title, "collapsed": is_closed, "panels": [],
             "gridPos": { "x": 0, "y": y, "w": GRID_WIDTH, "h": 1 } });
-        y += usize::from(!title.is_empty());
+        let has_title = !title.is_empty();
+        if has_title {
+            y += 1;
+        }
+
         let (content, end) = place_panels(panels, scope, id + 1, y);
         id += 1 + panels.len();
         if *is_closed {
             row["panels"] = content.into();
             placed.push(row);
         } else {
-            placed.extend((!title.is_empty()).then_some(row));
+            if has_title {
+                placed.push(row);
+            }
             placed.extend(content);
             y = end;
         }
@@ -86,7 +92,9 @@ fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -
 fn share_width(line: &[Panel]) -> Vec<usize> {
     let mut widths = vec![GRID_WIDTH / line.len(); line.len()];
     let by_title = (0..line.len()).sorted_by_key(|index| line[*index].title.len());
-    by_title.rev().take(GRID_WIDTH % line.len()).for_each(|index| widths[index] += 1);
+    for index in by_title.rev().take(GRID_WIDTH % line.len()) {
+        widths[index] += 1;
+    }
     widths
 }
 

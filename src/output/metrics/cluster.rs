@@ -267,7 +267,10 @@ pub(super) fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) ->
 
 /// A count of what any node can report. Like a clear check, a 0 needs the replies of a majority.
 fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
-    if_seen_now(result, count).filter(|_| count > 0 || result.has_majority)
+    if count == 0 && !result.has_majority {
+        return None;
+    }
+    if_seen_now(result, count)
 }
 
 /// Emits a value of each pair of nodes between which slots move.

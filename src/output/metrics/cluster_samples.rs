@@ -165,7 +165,9 @@ fn list_readable_sources(sources: &[(usize, SampleSource)], layout: Option<&Info
         match source {
             SampleSource::Info(field, _) | SampleSource::InfoEquals(field, _) => {
                 let line = layout.and_then(|layout| layout.find_line(field));
-                readable.extend(line.is_some().then_some(NodeSource { row, source, line }));
+                if line.is_some() {
+                    readable.push(NodeSource { row, source, line });
+                }
             }
             SampleSource::KnownNode(_) | SampleSource::Node(_) | SampleSource::ClusterInfo(..) => {
                 readable.push(NodeSource { row, source, line: None });

@@ -55,7 +55,10 @@ fn emit_command_stats(
     scale: f64,
     emit: &mut EmitSample<'_>,
 ) {
-    let Some(snapshot) = member.snapshot.as_ref().filter(|_| !result.hides_command_stats) else { return };
+    if result.hides_command_stats {
+        return;
+    }
+    let Some(snapshot) = &member.snapshot else { return };
     for (command, counts) in snapshot.command_counts.iter().flat_map(|all| all.iter()) {
         let Some(number) = counts.get(field) else { continue };
         let number = if scale == 1.0 { number.into() } else { SampleValue::Float(number as f64 * scale) };

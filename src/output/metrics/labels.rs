@@ -69,7 +69,9 @@ impl EncodeLabelSet for SampleLabels<'_> {
 /// Returns a hash of the label values as exported, by which duplicate series are recognised.
 pub(super) fn hash_label_values(labels: &[(&str, &str)]) -> u64 {
     let mut hasher = FixedState::default().build_hasher();
-    labels.iter().for_each(|(_, value)| truncate_label_value(value).hash(&mut hasher));
+    for (_, value) in labels {
+        truncate_label_value(value).hash(&mut hasher);
+    }
     hasher.finish()
 }
 
@@ -111,7 +113,8 @@ mod tests {
     fn encode<L: EncodeLabelSet + Clone + Hash + Eq + std::fmt::Debug + Send + Sync + 'static>(
         labels: L,
     ) -> [String; 2] {
-        let (family, mut registry) = (Family::<L, Gauge>::default(), Registry::default());
+        let family = Family::<L, Gauge>::default();
+        let mut registry = Registry::default();
         family.get_or_create(&labels).set(1);
         registry.register("name", "help", family);
         [ExpositionFormat::OpenMetrics, ExpositionFormat::PrometheusText]

@@ -46,10 +46,10 @@ fn describe(panel: &Panel) -> String {
             keys.extend(style.limits);
         }
     }
-    match keys.is_empty() {
-        true => panel.description.clone(),
-        false => format!("{} Colours follow the default of `{}`.", panel.description, keys.join("`, `")),
+    if keys.is_empty() {
+        return panel.description.clone();
     }
+    format!("{} Colours follow the default of `{}`.", panel.description, keys.join("`, `"))
 }
 
 /// The letter by which Grafana refers to a query.

@@ -35,7 +35,7 @@ pub(in crate::status) fn list_rows<'a>(
     for shard in shards {
         let owners = shard.members.iter().filter(|index| members[**index].owns_slots());
         let Some(index) = owners.max_by_key(|index| members[**index].config_epoch) else { continue };
-        let load = result.history.loads.get(*index).filter(|_| members[*index].is_up());
+        let load = if members[*index].is_up() { result.history.loads.get(*index) } else { None };
         let commands = load.and_then(|load| load.time_use.as_ref()).map_or(&[][..], |time| &time.commands);
         rows.push(ShardRow {
             shard,

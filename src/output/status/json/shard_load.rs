@@ -20,7 +20,9 @@ pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String 
     );
     if let Some(result) = status.result {
         for (index, row) in list_rows(result, &group_by_shard(&result.view), steps).iter().enumerate() {
-            text.push_str(if index > 0 { "," } else { "" });
+            if index > 0 {
+                text.push(',');
+            }
             text.push_str(&row_to_json(row).to_string());
         }
     }

@@ -74,6 +74,7 @@ fn render_verdict(
 ) -> Markup {
     let others = headline.count_others(problems);
     let verdict = status.verdict();
+    let impact = if status.is_stale() { None } else { impact::format_impact(result) };
     html! {
         section.verdict.(verdict_class(verdict)) #verdict {
             h1 { (render_badge(verdict)) " " (render_name(status.name)) }
@@ -84,7 +85,7 @@ fn render_verdict(
             @if let Headline::Finding(finding) = headline {
                 @if !finding.details().is_empty() { p { bdi { (truncate(finding.details())) } } }
             }
-            @if let Some(impact) = impact::format_impact(result).filter(|_| !status.is_stale()) {
+            @if let Some(impact) = impact {
                 p.bad { (impact) "." }
             }
             @if let Headline::Finding(finding) = headline { (render_changes(&finding.changes)) }

@@ -183,7 +183,7 @@ impl Section<'_> {
         }
         let steps = self.causes.find_safe_steps(check_result, finding);
         let id = format!("{}-{n}", check_result.check.code);
-        let login = self.result.view.operator.describe_login().filter(|_| has_commands(&steps));
+        let login = if has_commands(&steps) { self.result.view.operator.describe_login() } else { None };
         let list = html! {
             @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }
             ol { (render_step_items(&steps, &self.result.view)) }

@@ -149,7 +149,8 @@ pub(super) fn render_tick() -> Markup {
 
 /// Renders a command line with a copy button. It is never truncated, because half a command may do something else.
 pub(super) fn render_command(line: &str) -> Markup {
-    let (line, length) = (replace_control_characters(line), line.chars().count());
+    let length = line.chars().count();
+    let line = replace_control_characters(line);
     html! {
         @if length > MAX_COMMAND_LENGTH {
             p.quiet { "Command of " (length) " characters: too long to show, see the JSON API." }

@@ -42,11 +42,15 @@ pub(super) fn render_section(status: &ClusterStatus<'_>) -> Markup {
 
 /// Renders the incident that has ended last, unless one is going on.
 pub(super) fn render_last(status: &ClusterStatus<'_>) -> Markup {
+    let is_urgent = matches!(status.verdict(), Verdict::Firing(severity) if Incident::is_caused_by(severity));
+    if is_urgent {
+        return html! {};
+    }
+
     let all = status.incidents().iter();
     let last = all.filter_map(|incident| Some((incident.ended_at?, incident))).max_by_key(|(end, _)| *end);
-    let is_urgent = matches!(status.verdict(), Verdict::Firing(severity) if Incident::is_caused_by(severity));
     html! {
-        @if let Some((ended_at, incident)) = last.filter(|_| !is_urgent) {
+            @if let Some((ended_at, incident)) = last {
             div.last-incident.quiet {
                 a href=(find_incident_path(status, incident)) { "Last incident" } ", " (render_time_ago(ended_at, status.now)) ": "
                 (render_line(incident, status.now.wall_clock))
@@ -100,7 +104,7 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
     };
     let (date, time) = clock.to_wall_time(incident.started_at).to_date_and_time();
     let title = format!("Incident {date} {time} · {}", status.name);
-    let refresh_seconds = status.refresh_seconds().filter(|_| incident.ended_at.is_none());
+    let refresh_seconds = if incident.ended_at.is_none() { status.refresh_seconds() } else { None };
     Page { title: &title, verdict: None, breadcrumb: Some(&title), refresh_seconds, content }.render()
 }
 

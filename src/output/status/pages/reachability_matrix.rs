@@ -106,7 +106,9 @@ fn render_summary(view: &ClusterView, slot_maps: usize) -> Markup {
 fn order_members(view: &ClusterView) -> Vec<usize> {
     let mut order: Vec<usize> = view.partitions.iter().flatten().copied().collect();
     let mut placed = vec![false; view.members.len()];
-    order.iter().for_each(|index| placed[*index] = true);
+    for index in &order {
+        placed[*index] = true;
+    }
     order.extend((0..view.members.len()).filter(|index| !placed[*index]));
     order
 }

@@ -97,7 +97,9 @@ fn render_markdown(markdown: &str) -> String {
             None
         }
         Event::Text(text) if console_block.is_some() => {
-            console_block.iter_mut().for_each(|block| block.push_str(&text));
+            if let Some(block) = &mut console_block {
+                block.push_str(&text);
+            }
             None
         }
         Event::End(TagEnd::CodeBlock) if console_block.is_some() => Some(Event::Html(

@@ -79,8 +79,9 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
 /// A key that sorts failing shards first, and then the busy ones. The peaks of the charts decide, so that rows seldom move.
 fn rank(row: &ShardRow<'_>) -> impl Ord + use<> {
     let peak = |figure| Point::find_peak(&row.points, figure).unwrap_or(0.0);
-    let failed = Some(peak(Figure::Failed)).filter(|ratio| *ratio >= NOTABLE_FAILED_RATIO).unwrap_or(0.0);
-    let fails_now = row.latest.get(Figure::Failed) >= Some(NOTABLE_FAILED_RATIO);
+    let failed_peak = peak(Figure::Failed);
+    let failed = if failed_peak >= NOTABLE_FAILED_RATIO { failed_peak } else { 0.0 };
+    let fails_now = row.latest.get(Figure::Failed).is_some_and(|ratio| ratio >= NOTABLE_FAILED_RATIO);
     let tenths = |ratio: f64| (ratio * 10.0).round() as u64;
     std::cmp::Reverse((fails_now, tenths(peak(Figure::Busy).max(failed)), peak(Figure::Requests) as u64))
 }

@@ -146,7 +146,10 @@ fn checks_by_node(result: &PollResult) -> BTreeMap<&str, Vec<&'static str>> {
 
 fn render_node(facts: &NodeFacts<'_>, codes: Option<&Vec<&'static str>>, stop: &StopAnswer) -> Markup {
     let member = facts.member;
-    let codes = codes.filter(|_| member.owns_label).map_or(&[][..], Vec::as_slice);
+    let codes = match codes {
+        Some(codes) if member.owns_label => codes.as_slice(),
+        _ => &[],
+    };
     html! {
         tr {
             th scope="row" {

@@ -92,7 +92,9 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     write_all_findings(out, result, options)?;
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
-    result.notes.iter().try_for_each(|note| write_note(out, note, view))?;
+    for note in &result.notes {
+        write_note(out, note, view)?;
+    }
     if view.has_reply() {
         write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
     } else {
@@ -117,7 +119,7 @@ pub(super) fn write_all_findings(
 ) -> std::fmt::Result {
     let groups = group_findings(result);
     let has_commands = groups.iter().any(|group| advice::has_commands(&group[0].steps));
-    if let Some(login) = result.view.operator.describe_login().filter(|_| has_commands) {
+    if has_commands && let Some(login) = result.view.operator.describe_login() {
         writeln!(out, "\n{login}")?;
     }
     groups.iter().try_for_each(|group| write_findings(out, group, result, options))
@@ -139,10 +141,9 @@ pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> s
     writeln!(out, "\nnote: {code}")?;
     write_line(out, &format!("  {}", content.summary))?;
     write_evidence(out, content)?;
-    shell_commands
-        .iter()
-        .take(MAX_NOTE_COMMANDS)
-        .try_for_each(|command| write_line(out, &format!("  $ {}", view.operator.adapt_line(command))))?;
+    for command in shell_commands.iter().take(MAX_NOTE_COMMANDS) {
+        write_line(out, &format!("  $ {}", view.operator.adapt_line(command)))?;
+    }
     match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
         0 => Ok(()),
         more => writeln!(out, "  and {}, one per node (--format json)", format_count(more, "more command")),
@@ -235,10 +236,11 @@ fn write_findings(
         writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
         write_evidence(out, finding)?;
     }
-    match result.view.is_pasted {
+    if result.view.is_pasted {
         // No exporter may be running that serves the runbook.
-        true => writeln!(out, "  runbook: docs/runbooks/{code}.md"),
-        false => writeln!(out, "  runbook: {}/runbooks/{code}", options.exporter_url),
+        writeln!(out, "  runbook: docs/runbooks/{code}.md")
+    } else {
+        writeln!(out, "  runbook: {}/runbooks/{code}", options.exporter_url)
     }
 }
 
@@ -298,9 +300,9 @@ pub(super) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::R
         match value {
             EvidenceValue::Map(values) if values.len() > 1 => {
                 writeln!(out, "    {name}")?;
-                values
-                    .iter()
-                    .try_for_each(|(name, value)| write_line(out, &format!("      {name}: {value}")))?;
+                for (name, value) in values {
+                    write_line(out, &format!("      {name}: {value}"))?;
+                }
             }
             value => write_line(out, &format!("    {name:width$}  {value}"))?,
         }

@@ -53,9 +53,10 @@ fn render_row(head: &[String], cells: &[String], width: usize) -> String {
     let mut short = Vec::new();
     let mut long = String::new();
     for (name, cell) in head.iter().zip(cells).skip(1).filter(|(_, cell)| !cell.is_empty()) {
-        match cell.len() < SHORT_CELL {
-            true => short.push(format!("{name}: {cell}")),
-            false => long += &wrap(&format!("{name}: {cell}"), "    ", width),
+        if cell.len() < SHORT_CELL {
+            short.push(format!("{name}: {cell}"));
+        } else {
+            long += &wrap(&format!("{name}: {cell}"), "    ", width);
         }
     }
     let title = cells.first().map(|cell| cell.replace('\n', ", ")).unwrap_or_default();

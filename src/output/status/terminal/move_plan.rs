@@ -69,7 +69,9 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
         for slot_move in batch {
             *out += &view.add_host_names(&write_to_string(|line| write_move(line, plan, slot_move)));
         }
-        commands.iter().try_for_each(|command| writeln!(out, "  $ {command}"))?;
+        for command in commands {
+            writeln!(out, "  $ {command}")?;
+        }
     }
     Ok(())
 }

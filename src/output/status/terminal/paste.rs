@@ -39,7 +39,9 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
             replace_control_characters(&describe_views(paste))
         )?;
         write_all_findings(out, result, options)?;
-        result.notes.iter().try_for_each(|note| write_note(out, note, &result.view))?;
+        for note in &result.notes {
+            write_note(out, note, &result.view)?;
+        }
         write_list(out, "what was judged", paste.replies.iter().map(describe_reply))?;
         write_list(out, "what this text cannot tell", paste.limits.iter().cloned())?;
         write_list(out, "lines that were skipped", list_skipped_lines(paste).into_iter())?;
@@ -73,9 +75,9 @@ fn list_skipped_lines(paste: &PasteResult) -> Vec<String> {
         .map(|skipped| ((&*skipped.lines.text, describe_skip_reason(skipped.reason)), &skipped.lines));
     let mut list = Vec::new();
     for ((text, reason), ranges) in group_by_key(keyed) {
-        let numbers = ranges.iter().map(|Lines { first, last, .. }| match first == last {
-            true => first.to_string(),
-            false => format!("{first}-{last}"),
+        let numbers = ranges.iter().map(|lines| {
+            let Lines { first, last, .. } = lines;
+            if first == last { first.to_string() } else { format!("{first}-{last}") }
         });
         list.push(match ranges[..] {
             [only] => format!("{only}: {reason}"),

@@ -48,7 +48,9 @@ fn write_answer(
         [] => writeln!(out, "{verdict}: {cluster}")?,
         nodes => writeln!(out, "{verdict}: stop {} in {cluster}", nodes.join(", "))?,
     }
-    answer.reasons.iter().try_for_each(|reason| write_reason(out, "", reason))?;
+    for reason in &answer.reasons {
+        write_reason(out, "", reason)?;
+    }
     for unknown in &answer.unknown {
         writeln!(out)?;
         write_line(out, &format!("not known: {unknown}"))?;

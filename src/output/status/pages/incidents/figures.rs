@@ -12,9 +12,10 @@ const UNKNOWN: &str = "Unknown.";
 /// Returns the name and the value of each figure.
 pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'static str, String)> {
     let time = |at| format!("{} UTC", incident.describe_moment(at, clock));
-    let start = match incident.is_start_known {
-        true => time(incident.started_at),
-        false => format!("{} or earlier. The exporter had just started.", time(incident.started_at)),
+    let start = if incident.is_start_known {
+        time(incident.started_at)
+    } else {
+        format!("{} or earlier. The exporter had just started.", time(incident.started_at))
     };
     let end = match incident.ended_at {
         Some(end) if incident.is_end_known => time(end),
@@ -39,7 +40,9 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
         [("Exporter away", &incident.absences), ("Not observed", &incident.harm.unobserved)]
     {
         let times = periods.iter().map(|period| incident.describe_period(*period, clock)).join("; ");
-        figures.extend((!times.is_empty()).then_some((name, times)));
+        if !times.is_empty() {
+            figures.push((name, times));
+        }
     }
     figures
 }

@@ -62,7 +62,9 @@ fn render_list(incident: &Incident, steps: &[&FollowUp], now: Now) -> Markup {
                     @if step.is_restore() {
                         p.bad { "This step was last offered " (render_time_ago(step.at, now)) ". " (RESTORE_WARNING) }
                     }
-                    @for command in step.commands.iter().filter(|_| !step.is_done) { (render_command(command)) }
+                    @if !step.is_done {
+                        @for command in &step.commands { (render_command(command)) }
+                    }
                 }
             }
         }

@@ -67,7 +67,9 @@ fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> 
         if step.is_restore() {
             writeln!(out, "  {RESTORE_WARNING}")?;
         }
-        step.commands.iter().try_for_each(|command| writeln!(out, "\n      {command}"))?;
+        for command in &step.commands {
+            writeln!(out, "\n      {command}")?;
+        }
     }
     Ok(())
 }

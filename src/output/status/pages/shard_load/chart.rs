@@ -56,7 +56,8 @@ impl Chart {
                     Some(y) => write!(path, "M{x} {y}h{width}")?,
                     None => {}
                 }
-                (x, is_drawing) = (x + width, run[0].is_some());
+                x += width;
+                is_drawing = run[0].is_some();
             }
             Ok(())
         })

@@ -108,7 +108,9 @@ impl<'a> Marks<'a> {
         // An event of a shard that has no row would be on no chart.
         let with_rows =
             BTreeSet::from_iter(shards.iter().filter(|it| !it.slots.is_empty()).map(|it| &*it.name));
-        marks.iter_mut().for_each(|mark| mark.shards.retain(|name| with_rows.contains(name)));
+        for mark in &mut marks {
+            mark.shards.retain(|name| with_rows.contains(name));
+        }
         marks.sort_by_key(|mark| (mark.is_repeated, mark.kind, Reverse(mark.at)));
         marks.truncate(MAX_MARKS);
         assign_letters(&mut marks, (steps as u64 * STEP_SECONDS) as f64 / MAX_LETTERS);
