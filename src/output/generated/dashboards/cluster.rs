@@ -204,7 +204,7 @@ const AVAILABILITY: Style =
 /// Prometheus sorts series by their labels, in the order of the alphabet. So the label `alert` puts P1 first.
 fn find_firing_checks() -> String {
     let firing = SCOPE.best_peak("severity, check", "@finding");
-    format!(r#"6 * label_join({firing}, "alert", " ", "severity", "check")"#)
+    format!(r#"{CHECK_FIRES} * label_join({firing}, "alert", " ", "severity", "check")"#)
 }
 
 fn list_state() -> Vec<Panel> {
@@ -215,7 +215,7 @@ fn list_state() -> Vec<Panel> {
                 "The verdict, and all checks that fired in the time range: P1, P2, P3. The earliest check \
                  is often the cause.",
             )
-            .series("verdict", SCOPE.best_peak(ALL, "@verdict") + " or vector(3)")
+            .series("verdict", format!("{} or vector({VERDICT_UNKNOWN})", SCOPE.best_peak(ALL, "@verdict")))
             .series("{{alert}}", find_firing_checks()),
         timeline("Node availability", AVAILABILITY)
             .about(

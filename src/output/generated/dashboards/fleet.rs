@@ -42,22 +42,25 @@ fn list_first_screen() -> Vec<Panel> {
             .width(3),
         tile("P1: act now", COUNT.warn_from(1.0, "red"))
             .about("Clusters with at least one P1.")
-            .query(sum(ALL, find_verdicts() + " >= bool 4"))
+            .query(sum(ALL, format!("{} >= bool {VERDICT_P1}", find_verdicts())))
             .width(3),
         tile("P2: within the hour", COUNT.warn_from(1.0, "orange"))
             .about("Clusters whose highest priority is P2.")
-            .query(sum(ALL, find_verdicts() + " == bool 2"))
+            .query(sum(ALL, format!("{} == bool {VERDICT_P2}", find_verdicts())))
             .width(3),
         tile("P3: next business day", COUNT.warn_from(1.0, "yellow"))
             .about("Clusters whose highest priority is P3.")
-            .query(sum(ALL, find_verdicts() + " == bool 1"))
+            .query(sum(ALL, format!("{} == bool {VERDICT_P3}", find_verdicts())))
             .width(3),
         tile("Unknown", COUNT.warn_from(1.0, "purple"))
             .about(
                 "Clusters whose verdict is *unknown* or *P1, state unknown*, or whose exporters have \
                  stopped in the last hour.",
             )
-            .query(format!("sum(0 * group by (redis_cluster) (@verdict != 3 != 5) or {KNOWN})"))
+            .query(format!(
+                "sum(0 * group by (redis_cluster) \
+                 (@verdict != {VERDICT_UNKNOWN} != {VERDICT_P1_STATE_UNKNOWN}) or {KNOWN})"
+            ))
             .runbooks(&["view_incomplete"])
             .width(3),
         tile("Exporters down", COUNT.warn_from(1.0, "orange"))
@@ -75,7 +78,10 @@ fn list_first_screen() -> Vec<Panel> {
         build_problem_table(),
         timeline("Verdict over time", VERDICT)
             .about("Highest priority that fired in each cluster: P1, P2, P3, unknown or ok.")
-            .series("{{redis_cluster}}", format!("{} or 3 * {KNOWN}", SCOPE.best_peak(CLUSTER, "@verdict"))),
+            .series(
+                "{{redis_cluster}}",
+                format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", SCOPE.best_peak(CLUSTER, "@verdict")),
+            ),
     ]
 }
 
@@ -91,7 +97,7 @@ fn build_cluster_table() -> Panel {
              worst node. *Of limit*: its gossip as a share of the limit. *Failovers*: in the time \
              range. *Unknown*: checks without a result. *Last poll*: its age, orange above 120 s.",
         )
-        .column("Verdict", 135, VERDICT, format!("{} or 3 * {KNOWN}", find_verdicts()))
+        .column("Verdict", 135, VERDICT, format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", find_verdicts()))
         .label("Cluster", 0, CLUSTER_LINK, "redis_cluster")
         .column(
             "Failing",

@@ -7,6 +7,13 @@ use super::queries::{Scope, max};
 
 const TAG: &str = "redis-cluster-exporter";
 
+/// Grafana's codes for the query of a variable: `label_values(…)` and `query_result(…)`.
+const LABEL_VALUES_QUERY: u8 = 1;
+const RESULT_QUERY: u8 = 3;
+
+/// Grafana's code for a variable that shows neither its label nor its value.
+const HIDDEN_VARIABLE: u8 = 2;
+
 pub(super) fn build_header(scope: Scope) -> Value {
     let (title, description) = match scope {
         Scope::Fleet => ("Fleet", "All Redis and Valkey Clusters of the exporters, worst first."),
@@ -116,7 +123,7 @@ fn list_variables(scope: Scope) -> Vec<Value> {
 }
 
 fn build_variable(name: &str, label: &str, query: &str) -> Value {
-    let kind = if query.starts_with("query_result") { 3 } else { 1 };
+    let kind = if query.starts_with("query_result") { RESULT_QUERY } else { LABEL_VALUES_QUERY };
     json!({ "name": name, "type": "query", "label": label, "current": {}, "datasource": refer_to_data_source(), "definition": query,
         "query": { "refId": "PrometheusVariableQueryEditor-VariableQuery", "qryType": kind, "query": query },
         "hide": 0, "includeAll": false, "multi": false, "options": [], "refresh": 2, "regex": "", "sort": 1 })
@@ -148,7 +155,7 @@ fn build_step_variable(scope: Scope) -> Value {
     variable["description"] = "Min step of the graphs, which makes their windows long enough. It is 30s if scrapes are 20s or more \
         apart. Otherwise it is empty, and the scrape interval of the data source applies".into();
     variable["regex"] = "/(30s|$)/".into();
-    variable["hide"] = 2.into();
+    variable["hide"] = HIDDEN_VARIABLE.into();
     variable["skipUrlSync"] = true.into();
     variable
 }

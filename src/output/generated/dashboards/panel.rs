@@ -160,7 +160,7 @@ impl Panel {
     /// Draws a key of `rediscluster_limit` as a line, and links to the runbook of its check.
     pub(super) fn limit(mut self, key: &'static str) -> Self {
         self.description += &format!(" The {} line is `{key}`.", find_color(key));
-        self.runbooks.extend(find_check_of_limit(key).map(|check| check.code));
+        self.runbooks.push(find_check_of_limit(key).code);
         self.series_as(Look::Line(find_color(key)), key, format!("min(@limit{{key=\"{key}\"}})"))
     }
 

@@ -53,8 +53,14 @@ fn describe(panel: &Panel) -> String {
 }
 
 /// The letter by which Grafana refers to a query.
+///
+/// # Panics
+/// A panel has more queries than there are letters. The panels are fixed, so `make docs` shows this mistake.
 fn name_query(index: usize) -> String {
-    ('A'..='Z').nth(index).unwrap_or_default().into()
+    let Some(letter) = ('A'..='Z').nth(index) else {
+        panic!("a panel has {} queries or more, expected at most 26", index + 1);
+    };
+    letter.into()
 }
 
 fn build_target(index: usize, query: &Query, kind: Kind, scope: Scope) -> Value {

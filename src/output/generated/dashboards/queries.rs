@@ -35,14 +35,20 @@ impl Scope {
         let mut parts = query.split('@');
         let mut text = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            let (name, rest) = part
-                .split_at(part.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(part.len()));
-            let (own, rest) = rest.strip_prefix('{').and_then(|it| it.split_once('}')).unwrap_or(("", rest));
+            let name_length =
+                part.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(part.len());
+            let (name, rest) = part.split_at(name_length);
+            let in_braces = rest.strip_prefix('{').and_then(|inner| inner.split_once('}'));
+            let (own_matchers, rest) = in_braces.unwrap_or(("", rest));
+
             let mut matchers = vec![r#"job=~"$job""#, self.match_cluster()];
-            if self == Self::Node && name.starts_with("node_") && !own.contains("redis_node") {
+            if self == Self::Node && name.starts_with("node_") && !own_matchers.contains("redis_node") {
                 matchers.push(r#"redis_node="$redis_node""#);
             }
-            matchers.extend((!own.is_empty()).then_some(own));
+            if !own_matchers.is_empty() {
+                matchers.push(own_matchers);
+            }
+
             text += &format!("{PREFIX}_{name}{{{}}}{rest}", matchers.join(","));
         }
         text
@@ -70,7 +76,7 @@ impl Scope {
     }
 }
 
-/// Values of `by`.
+/// The labels by which a result is grouped, for the argument `by`. `ALL` gives a single series.
 pub(super) const ALL: &str = "";
 pub(super) const NODE: &str = "redis_node";
 pub(super) const CLUSTER: &str = "redis_cluster";

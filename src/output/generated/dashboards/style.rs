@@ -9,19 +9,38 @@ use rce_diagnosis::checks::{CHECKS, Check};
 /// A value, the text that is shown for it, and its colour.
 pub(super) type State = (&'static str, &'static str, &'static str);
 
+/// The values of `rediscluster_verdict`, as they are written in queries and value mappings.
+const VERDICT_OK: &str = "0";
+pub(super) const VERDICT_P3: &str = "1";
+pub(super) const VERDICT_P2: &str = "2";
+pub(super) const VERDICT_UNKNOWN: &str = "3";
+pub(super) const VERDICT_P1: &str = "4";
+pub(super) const VERDICT_P1_STATE_UNKNOWN: &str = "5";
+
+/// The value of a firing check in the timeline of the verdict. The metric never has it.
+pub(super) const CHECK_FIRES: &str = "6";
+
+/// The value at which a colour changes.
+#[derive(Clone, Copy)]
+struct ColorThreshold {
+    value: f64,
+    below: &'static str,
+    /// The colour of the value itself, and of all higher values.
+    above: &'static str,
+}
+
 /// The style of a panel, of a column or of a series.
 #[derive(Clone, Copy)]
 pub(super) struct Style {
     /// A unit of Grafana.
     unit: &'static str,
     decimals: Option<u8>,
-    /// The colour below a value, that value, and the colour from there on.
-    colors: Option<(&'static str, f64, &'static str)>,
+    threshold: Option<ColorThreshold>,
     /// The keys of the limits whose defaults colour a value, ascending.
     pub(super) limits: &'static [&'static str],
     states: &'static [State],
     link: &'static str,
-    /// Whether it is a long text.
+    /// Whether the value is a long text, which a table must wrap.
     pub(super) is_prose: bool,
 }
 
@@ -58,15 +77,15 @@ pub(super) const FRAGMENTATION_RATIO: Style =
 pub(super) const PRIORITY: Style =
     TEXT.states(&[("P1", "P1", "red"), ("P2", "P2", "orange"), ("P3", "P3", "yellow")]);
 
-/// The values of `rediscluster_verdict`, and one for a check that is shown below it.
+/// The style of `rediscluster_verdict`, and of the firing checks that a timeline shows below the verdict.
 pub(super) const VERDICT: Style = COUNT.states(&[
-    ("0", "ok", "green"),
-    ("1", "P3", "yellow"),
-    ("2", "P2", "orange"),
-    ("3", "unknown", "purple"),
-    ("4", "P1", "red"),
-    ("5", "P1, state unknown", "dark-red"),
-    ("6", "fires", "blue"),
+    (VERDICT_OK, "ok", "green"),
+    (VERDICT_P3, "P3", "yellow"),
+    (VERDICT_P2, "P2", "orange"),
+    (VERDICT_UNKNOWN, "unknown", "purple"),
+    (VERDICT_P1, "P1", "red"),
+    (VERDICT_P1_STATE_UNKNOWN, "P1, state unknown", "dark-red"),
+    (CHECK_FIRES, "fires", "blue"),
 ]);
 
 pub(super) const RUNBOOK_LINK: Style = TEXT.link("${exporter}/runbooks/${__value.raw}");
@@ -76,7 +95,7 @@ pub(super) const NODE_LINK: Style =
 
 impl Style {
     const fn new(unit: &'static str) -> Self {
-        Self { unit, decimals: None, colors: None, limits: &[], states: &[], link: "", is_prose: false }
+        Self { unit, decimals: None, threshold: None, limits: &[], states: &[], link: "", is_prose: false }
     }
 
     pub(super) const fn decimals(self, decimals: u8) -> Self {
@@ -84,11 +103,11 @@ impl Style {
     }
 
     pub(super) const fn warn_from(self, value: f64, color: &'static str) -> Self {
-        Self { colors: Some(("green", value, color)), ..self }
+        Self { threshold: Some(ColorThreshold { value, below: "green", above: color }), ..self }
     }
 
     pub(super) const fn warn_below(self, value: f64, color: &'static str) -> Self {
-        Self { colors: Some((color, value, "green")), ..self }
+        Self { threshold: Some(ColorThreshold { value, below: color, above: "green" }), ..self }
     }
 
     pub(super) const fn limits(self, limits: &'static [&'static str]) -> Self {
@@ -105,21 +124,22 @@ impl Style {
 
     /// Whether its colours tell good from bad, whatever limits are configured.
     pub(super) fn is_judged(&self) -> bool {
-        self.colors.is_some() || self.states.iter().any(|(.., color)| !color.is_empty())
+        self.threshold.is_some() || self.states.iter().any(|(.., color)| !color.is_empty())
     }
 
     /// The options of a field in Grafana. A number in a table is not green, so that the problems stand out.
     pub(super) fn to_options(self, is_cell: bool) -> Value {
         let neutral = if is_cell { "transparent" } else { "text" };
-        let mut steps = match self.colors {
-            Some((below, value, above)) => vec![
+        let mut steps = match self.threshold {
+            Some(ColorThreshold { value, below, above }) => vec![
                 json!({ "color": if is_cell { neutral } else { below }, "value": null }),
                 json!({ "color": above, "value": to_number(value) }),
             ],
             None => vec![json!({ "color": neutral, "value": null })],
         };
         for key in self.limits {
-            steps.push(json!({ "color": find_color(key), "value": json!(Limits::default())[key].as_f64().map(to_number) }));
+            let default = json!(Limits::default())[key].as_f64().map(to_number);
+            steps.push(json!({ "color": find_color(key), "value": default }));
         }
         let mut options = json!({ "unit": self.unit, "thresholds": { "mode": "absolute", "steps": steps } });
         if let Some(decimals) = self.decimals {
@@ -159,16 +179,21 @@ fn map_states(states: impl Iterator<Item = State>) -> Value {
 }
 
 /// The most urgent check that reads a limit.
-pub(super) fn find_check_of_limit(key: &str) -> Option<&'static Check> {
-    CHECKS.into_iter().find(|check| check.limits.contains(&key))
+///
+/// # Panics
+/// No check reads this key. The panels are fixed, so `make docs` shows this mistake.
+pub(super) fn find_check_of_limit(key: &str) -> &'static Check {
+    let Some(check) = CHECKS.into_iter().find(|check| check.limits.contains(&key)) else {
+        panic!("a panel shows the limit `{key}`, which no check reads");
+    };
+    check
 }
 
-/// The colour of the priority of that check.
+/// The colour of a limit, which shows the priority of the most urgent check that reads the limit.
 pub(super) fn find_color(key: &str) -> &'static str {
-    match find_check_of_limit(key).map(|check| check.severity) {
-        Some(Severity::P1) => "red",
-        Some(Severity::P2) => "orange",
-        Some(Severity::P3) => "yellow",
-        None => "text",
+    match find_check_of_limit(key).severity {
+        Severity::P1 => "red",
+        Severity::P2 => "orange",
+        Severity::P3 => "yellow",
     }
 }
