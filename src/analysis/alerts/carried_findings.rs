@@ -47,13 +47,7 @@ impl CarriedFindings {
         view: &ClusterView,
         reset: &BTreeSet<NodeId>,
     ) {
-        let is_recent = |seen_at| view.polled_at.duration_since(seen_at) <= MAX_GAP;
-        self.findings.retain(|last| is_silent(view, last.node) && is_recent(last.seen_at));
-        // One missed poll always counts, because the poll interval can be longer than `MAX_GAP`.
-        let last_poll = std::mem::replace(&mut self.polled_at, view.polled_at);
-        self.reported.retain(|(_, node), at| {
-            (is_silent(view, *node) || reset.contains(node)) && (is_recent(*at) || *at == last_poll)
-        });
+        self.remove_outdated(view, reset);
         // The other checks judge silent nodes themselves, by the replies of peers.
         for result in results.iter_mut().filter(|it| it.check.required_replies == RequiredReplies::AnyNode) {
             let missing = self.find_missing(result);
@@ -64,15 +58,35 @@ impl CarriedFindings {
                 CheckState::Unknown(_) | CheckState::NotApplicable(_) => {}
             }
         }
-        for (code, id) in self.reported.keys() {
-            let result =
-                results.iter_mut().find(|it| it.check.code == *code && it.state == CheckState::Clear);
-            if let Some((result, member)) = result.zip(view.member(*id)) {
-                let what = if reset.contains(id) { "has reset its counters" } else { "has not replied" };
-                result.state = CheckState::Unknown(format!("{member} {what} since it had this problem"));
-            }
-        }
+
+        self.mark_checks_unknown(results, view, reset);
         self.store_reported(results, view);
+    }
+
+    /// Forgets what was found too long ago, or about nodes that the checks can examine again.
+    fn remove_outdated(&mut self, view: &ClusterView, reset: &BTreeSet<NodeId>) {
+        let is_recent = |seen_at| view.polled_at.duration_since(seen_at) <= MAX_GAP;
+        self.findings.retain(|last| is_silent(view, last.node) && is_recent(last.seen_at));
+
+        // One missed poll always counts, because the poll interval can be longer than `MAX_GAP`.
+        let last_poll = self.polled_at;
+        self.reported.retain(|(_, node), at| {
+            let lacks_data = is_silent(view, *node) || reset.contains(node);
+            lacks_data && (is_recent(*at) || *at == last_poll)
+        });
+        self.polled_at = view.polled_at;
+    }
+
+    /// Makes a clear check unknown if it had a finding about a node that is now silent, or whose counters were reset.
+    fn mark_checks_unknown(&self, results: &mut [CheckResult], view: &ClusterView, reset: &BTreeSet<NodeId>) {
+        for (code, id) in self.reported.keys() {
+            let clear = results.iter_mut().find(|it| it.check.code == *code && it.state == CheckState::Clear);
+            let Some(result) = clear else { continue };
+            let Some(member) = view.member(*id) else { continue };
+
+            let what = if reset.contains(id) { "has reset its counters" } else { "has not replied" };
+            result.state = CheckState::Unknown(format!("{member} {what} since it had this problem"));
+        }
     }
 
     /// Stores the nodes that findings name, and that have replied. A finding about a shard concerns its owners.

@@ -57,14 +57,15 @@ impl FindingChanges {
             for finding in findings {
                 let key = (check.code.into(), finding.subject.key());
                 let observation = self.open.entry(key).or_insert_with(|| Observation::new(now));
-                if observation.follow(finding, now) && !by_shard.is_empty() {
-                    for (node, rises) in
-                        list_shards(finding, view).iter().filter_map(|it| by_shard.get(it)).flatten()
-                    {
-                        rises
-                            .iter()
-                            .filter(|it| is_shown(it, check.causes.symptom))
-                            .for_each(|it| observation.add(node, it));
+                let is_recent = observation.follow(finding, now);
+
+                if is_recent && !by_shard.is_empty() {
+                    for shard in list_shards(finding, view) {
+                        for (node, rises) in by_shard.get(shard).into_iter().flatten() {
+                            for rise in rises.iter().filter(|rise| is_shown(rise, check.causes.symptom)) {
+                                observation.add(node, rise);
+                            }
+                        }
                     }
                     observation.choose_changes(finding);
                 }
@@ -118,17 +119,24 @@ impl Observation {
 
     /// Takes one number from each of the families with the highest scores, if possible on a node of the finding itself.
     fn choose_changes(&mut self, finding: &Finding) {
-        // One long call can block a node. Of all other numbers, one high value may be chance.
         let candidates = self.highest.iter().filter_map(|((signal, node), highest)| {
-            Some((node, highest.get(usize::from(signal.scale().unit != ChangeUnit::TimeRatio))?))
+            // One long call can block a node, so the highest share of time counts. Of any other number, one high value may be chance,
+            // so the second highest counts.
+            let is_time = signal.scale().unit == ChangeUnit::TimeRatio;
+            let rise = if is_time { highest.first() } else { highest.get(1) };
+            Some((node, rise?))
         });
+
         let mut lines = Vec::new();
         for mut family in group_by(candidates, |(_, rise)| rise.signal.family()).into_values() {
             family.sort_by(|(_, one), (_, other)| other.score().total_cmp(&one.score()));
             let shown = family
                 .iter()
                 .min_by_key(|(node, rise)| (!finding.subject.nodes.contains(node), &rise.signal));
-            lines.extend(shown.map(|(node, rise)| (family[0].1.score(), to_change(node, rise))));
+            if let Some((node, rise)) = shown {
+                let (_, strongest) = family[0];
+                lines.push((strongest.score(), to_change(node, rise)));
+            }
         }
         lines.sort_by(|(one, _), (other, _)| other.total_cmp(one));
         if !lines.is_empty() {

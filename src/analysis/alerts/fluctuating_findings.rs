@@ -24,29 +24,40 @@ use rce_diagnosis::checks::{CheckResult, POLL_JITTER};
 /// How long a problem is remembered after the last poll that has shown it.
 const RETURN_TIME: Duration = Duration::from_secs(60);
 
+/// The number of the first poll that can have a rate.
+const FIRST_POLL_WITH_RATES: u32 = 2;
+
 /// The recent findings about fluctuating values.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FluctuatingFindings {
-    /// By code of the check, and by subject.
+    /// The problems by the code of their check, and by their subject.
     problems: BTreeMap<&'static str, BTreeMap<String, Problem>>,
     /// The checks that have had a known result.
     judged: BTreeSet<&'static str>,
-    /// The polls so far.
+    /// The number of polls so far.
     polls: u32,
 }
 
+/// What the recent polls have shown of one check and subject.
 #[derive(Clone, Debug, Default)]
 struct Problem {
-    /// The finding of the last poll that has shown it.
+    /// The finding of the last poll that has shown the problem.
     finding: Finding,
     seen_at: MonotonicTime,
-    /// The first of the polls in a row that have shown it, and their number; `None` after a poll that has not.
-    row: Option<(MonotonicTime, u32)>,
-    /// Whether the first poll that could show it has done so, and every poll since then.
+    /// The polls in a row that have shown the problem; `None` after a poll that has not.
+    streak: Option<PollStreak>,
+    /// Whether the problem was there in the first poll that could show it, and in every poll since then.
     may_be_old: bool,
     is_confirmed: bool,
-    /// Whether it has come back after it was confirmed.
+    /// Whether the problem has come back after it was confirmed.
     has_returned: bool,
+}
+
+/// Polls in a row that have shown a problem.
+#[derive(Clone, Copy, Debug)]
+struct PollStreak {
+    since: MonotonicTime,
+    polls: u32,
 }
 
 impl FluctuatingFindings {
@@ -90,7 +101,8 @@ impl FluctuatingFindings {
                 continue;
             };
             // A check can have a result in the first poll, but no rate.
-            let may_be_old = is_first_result || (fluctuation.is_rate() && self.polls <= 2);
+            let may_be_old =
+                is_first_result || (fluctuation.is_rate() && self.polls <= FIRST_POLL_WITH_RATES);
             let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
             problem.add_poll(&finding, fluctuation, now);
             problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);
@@ -102,10 +114,13 @@ impl FluctuatingFindings {
             problems.insert(key, problem);
         }
         for (key, problem) in absent {
-            if problem.is_remembered(view) {
-                open.extend(problem.has_returned.then(|| problem.repeat_finding()));
-                problems.insert(key, Problem { row: None, ..problem });
+            if !problem.is_remembered(view) {
+                continue;
             }
+            if problem.has_returned {
+                open.push(problem.repeat_finding());
+            }
+            problems.insert(key, Problem { streak: None, ..problem });
         }
         CheckState::from_findings(open).or_unknown(
             unconfirmed
@@ -118,17 +133,25 @@ impl Problem {
     /// The problem after a poll whose finding needs no confirmation. It is never repeated, so it keeps only what identifies it.
     fn from_certain(finding: &Finding, known: Option<Self>, now: MonotonicTime) -> Self {
         let finding = Finding { situation: finding.situation, ..Finding::new(finding.subject.clone(), "") };
-        Self { finding, seen_at: now, row: Some((now, 1)), is_confirmed: true, ..known.unwrap_or_default() }
+        let streak = Some(PollStreak { since: now, polls: 1 });
+        Self { finding, seen_at: now, streak, is_confirmed: true, ..known.unwrap_or_default() }
     }
 
     fn add_poll(&mut self, finding: &Finding, fluctuation: Fluctuation, now: MonotonicTime) {
-        self.has_returned |= self.is_confirmed && self.row.is_none();
-        let (since, polls) = self.row.get_or_insert((now, 0));
-        *polls = polls.saturating_add(1);
-        let needed = fluctuation.polls_to_confirm();
-        // With a longer time between polls, fewer polls confirm a finding.
-        self.is_confirmed |= *polls >= needed
-            || now.duration_since(*since) + POLL_JITTER >= DEFAULT_POLL_INTERVAL * (needed - 1);
+        if self.is_confirmed && self.streak.is_none() {
+            self.has_returned = true;
+        }
+
+        let streak = self.streak.get_or_insert(PollStreak { since: now, polls: 0 });
+        streak.polls = streak.polls.saturating_add(1);
+
+        // With a longer time between polls, fewer polls confirm a finding: 6 polls stand for 25 seconds.
+        let needed_polls = fluctuation.polls_to_confirm();
+        let lasted = now.duration_since(streak.since) + POLL_JITTER;
+        if streak.polls >= needed_polls || lasted >= DEFAULT_POLL_INTERVAL * (needed_polls - 1) {
+            self.is_confirmed = true;
+        }
+
         self.finding = finding.clone();
         self.seen_at = now;
     }

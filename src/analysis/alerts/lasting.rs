@@ -44,9 +44,9 @@ impl Hold {
 /// When a problem was there.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ProblemTimes {
-    /// From the first poll that showed it to the last, oldest first.
+    /// The periods in which the problem was there, oldest first. Each has the times of its first and its last poll.
     spans: Vec<(MonotonicTime, MonotonicTime)>,
-    /// Whether the last of them goes on.
+    /// Whether the last period goes on.
     is_there: bool,
 }
 
@@ -54,14 +54,17 @@ impl ProblemTimes {
     /// Adds a poll with a known result, and forgets what is too old to count. `step` is the usual time from one poll to the
     /// next. A longer time between two polls that show the problem counts for half of the hold at most.
     pub(super) fn add_poll(&mut self, hold: Hold, is_there: bool, now: MonotonicTime, step: Duration) {
-        match self.spans.last_mut() {
-            _ if !is_there => {}
-            Some((start, end)) if self.is_there => {
-                let unobserved = now.duration_since(*end).saturating_sub(step.max(hold.time / 2));
+        if is_there {
+            if self.is_there
+                && let Some((start, end)) = self.spans.last_mut()
+            {
+                let longest_counted = step.max(hold.time / 2);
+                let unobserved = now.duration_since(*end).saturating_sub(longest_counted);
                 *start = start.plus(unobserved);
                 *end = now;
+            } else {
+                self.spans.push((now, now));
             }
-            _ => self.spans.push((now, now)),
         }
         self.is_there = is_there;
         self.spans.retain(|(_, end)| now.duration_since(*end) <= window_of(hold));
@@ -100,15 +103,24 @@ impl ProblemTimes {
 
     /// Whether the problem is there, and has been for long enough.
     pub(super) fn have_lasted(&self, hold: Hold) -> bool {
-        let Some((since, now)) = self.spans.last().filter(|_| self.is_there) else { return false };
+        if !self.is_there {
+            return false;
+        }
+        let Some((since, now)) = self.spans.last() else { return false };
+        if now.duration_since(*since) + POLL_JITTER >= hold.time {
+            return true;
+        }
+
+        // The periods of a problem that comes and goes add up, as far as they lie within the window.
         let mut total = Duration::ZERO;
         for (start, end) in &self.spans {
             let outside = now.duration_since(*start).saturating_sub(window_of(hold));
             total += end.duration_since(*start).saturating_sub(outside);
         }
+
         let needed =
             if hold.default_severity == Severity::P1 { PAGE_TOTAL.max(hold.time) } else { hold.time };
-        now.duration_since(*since) + POLL_JITTER >= hold.time || total >= needed
+        total >= needed
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use serde::{Deserialize, Serialize};
 
@@ -42,13 +43,22 @@ impl FindingTracker {
             for finding in result.state.findings() {
                 let key = (check.into(), finding.subject.key());
                 self.open.extend(previous.remove_entry(&key));
-                let held = self.open.entry(key).or_insert_with(|| {
-                    let subject = finding.subject.clone();
-                    let summary = finding.summary.clone();
-                    events.push(Event::FindingOpened { check, severity, subject: subject.clone(), summary });
-                    OpenFinding { since: now, severity, subject }
-                });
-                result.since.push(held.since);
+
+                let open = match self.open.entry(key) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(new) => {
+                        let subject = finding.subject.clone();
+                        let summary = finding.summary.clone();
+                        events.push(Event::FindingOpened {
+                            check,
+                            severity,
+                            subject: subject.clone(),
+                            summary,
+                        });
+                        new.insert(OpenFinding { since: now, severity, subject })
+                    }
+                };
+                result.since.push(open.since);
             }
         }
         if self.polls_to_confirm > 0 {
@@ -58,8 +68,8 @@ impl FindingTracker {
         for ((code, _), closed) in previous {
             let Some(check) = find_check(&code).map(|check| check.code) else { continue };
             let OpenFinding { since, severity, subject } = closed;
-            let ending = close_reason(check_results, check);
-            events.push(Event::FindingClosed { check, severity, subject, since, reason: ending });
+            let reason = close_reason(check_results, check);
+            events.push(Event::FindingClosed { check, severity, subject, since, reason });
         }
         events
     }

@@ -94,7 +94,8 @@ impl ProblemTexts {
         let code = result.check.code;
         let now = poll.view.polled_at;
         let description = Description::new(result, finding, poll);
-        let cause = description.cause.0.check.code;
+        let (cause_result, cause_finding) = description.cause;
+        let cause = cause_result.check.code;
         let topic = Topic {
             subject: finding.subject.key(),
             situation: finding.situation,
@@ -107,10 +108,11 @@ impl ProblemTexts {
         }
         let parts = if poll.causes.find_explanation(result, finding).is_none() || cause == code {
             let others = poll.causes.find_worst(result).map_or(0, |(_, others)| others);
-            description.write(false).1.with_others(others)
+            let (_, timeless) = description.write(false);
+            timeless.with_others(others)
         } else {
             // A check with a lower limit has the same sentence as its cause.
-            let is_repeated = finding.headline == description.cause.1.headline;
+            let is_repeated = finding.headline == cause_finding.headline;
             let summary = if is_repeated {
                 &(result.check.write_title(finding, poll.view) + ".")
             } else {

@@ -86,7 +86,8 @@ impl CheckPart {
             self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
         }
         let Some(first) = present.first() else {
-            if self.open.is_empty() && std::mem::take(&mut self.is_listed) {
+            if self.open.is_empty() && self.is_listed {
+                self.is_listed = false;
                 lines.push((now, "finding_closed", "The finding ended.".to_owned()));
                 self.is_alert_listed = false;
             }
@@ -94,13 +95,16 @@ impl CheckPart {
         };
         self.severity = first.result.severity;
         self.seen.until = now;
-        let was_listed = std::mem::replace(&mut self.is_listed, true);
-        let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
+
+        let new = Vec::from_iter(present.iter().filter(|urgent| !self.is_listed || urgent.since == now));
         if let [urgent, others @ ..] = &new[..] {
-            let more = format!(" The check has {}.", format_count(others.len(), "more finding"));
-            let text = urgent.finding.summary.clone() + if others.is_empty() { "" } else { &more };
+            let mut text = urgent.finding.summary.clone();
+            if !others.is_empty() {
+                text += &format!(" The check has {}.", format_count(others.len(), "more finding"));
+            }
             lines.push((urgent.since, "finding_opened", text));
         }
+        self.is_listed = true;
         if !self.is_alert_listed && present.iter().any(|urgent| has_due_alert(urgent, poll)) {
             self.is_alert_listed = true;
             lines.push((now, "alert_due", "The alert became due.".to_owned()));

@@ -13,7 +13,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard;
-use rce_diagnosis::advice::{Causes, EffectKind};
+use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep};
 
 /// Number of steps in a record, and of the findings whose steps are read in one poll.
 const MAX_STEPS: usize = 12;
@@ -119,18 +119,7 @@ impl FollowUps {
                 }
             }
             if urgent.result.check.steps.ends_split_brain && !lasting.is_empty() {
-                let kinds = [EffectKind::Save, EffectKind::Hold, EffectKind::Reconnect];
-                let first = list.iter().filter(|step| kinds.contains(&step.effect.kind));
-                let losers = Vec::from_iter(
-                    lasting
-                        .iter()
-                        .flat_map(|step| &step.effect.nodes)
-                        .copied()
-                        .filter(|id| is_claimant(*id, view)),
-                );
-                let preparations = Arc::make_mut(&mut self.preparations);
-                preparations.retain(|(_, known)| known.iter().all(|id| !losers.contains(id)));
-                preparations.extend(first.map(|step| (FollowUp::new(urgent, step, now), losers.clone())));
+                self.replace_preparations(urgent, &list, &lasting, view);
             }
             self.add_steps(&lasting);
         }
@@ -144,6 +133,27 @@ impl FollowUps {
                 !offered.iter().any(|it| it.includes(step) && (!is_shared || it.check == step.check));
         }
         self.offered = Arc::new(offered);
+    }
+
+    /// Keeps the steps of `list` that prepare the end of a split brain, with the claimants that the `lasting` steps name. Earlier
+    /// preparations for these nodes are removed.
+    fn replace_preparations(
+        &mut self,
+        urgent: &UrgentFinding<'_>,
+        list: &[MarkedStep],
+        lasting: &[FollowUp],
+        view: &ClusterView,
+    ) {
+        let named = lasting.iter().flat_map(|step| &step.effect.nodes).copied();
+        let losers = Vec::from_iter(named.filter(|id| is_claimant(*id, view)));
+
+        let preparations = Arc::make_mut(&mut self.preparations);
+        preparations.retain(|(_, known)| known.iter().all(|id| !losers.contains(id)));
+        for step in list {
+            if matches!(step.effect.kind, EffectKind::Save | EffectKind::Hold | EffectKind::Reconnect) {
+                preparations.push((FollowUp::new(urgent, step, view.polled_at), losers.clone()));
+            }
+        }
     }
 
     /// Adds the steps of one list. A step that is listed already keeps its position, because a restore that overtakes a rejoin brings

@@ -20,8 +20,10 @@ const MAX_BRIDGED: Duration = Duration::from_secs(120);
 /// Seconds for which clients may go on failing until they have found a node that serves again.
 const RECONNECT_SECONDS: f64 = 2.0;
 
-/// How long after the last failure the load is compared with that before the first, and the seconds that a rate covers.
+/// How long after the last failure the load is compared with the load before the first failure.
 const COMPARED_TIME: Duration = Duration::from_secs(60);
+
+/// The seconds over which a rate of requests is measured.
 const RATE_SECONDS: f64 = 15.0;
 
 /// Number of unobserved times that are kept.
@@ -52,9 +54,9 @@ pub(crate) struct Peak {
 pub struct Harm {
     /// From the first failure to the last. Slots without service count, also if no application uses them.
     pub affected: Option<Period>,
-    /// The seconds with failures within that time.
+    /// The seconds with failures between the first failure and the last.
     pub affected_seconds: f64,
-    /// Those of them in which only reads on replicas failed during a restart.
+    /// The part of `affected_seconds` in which only reads on replicas failed during a restart.
     #[serde(default)]
     passing_seconds: f64,
     pub requests: RequestSum,
@@ -99,16 +101,23 @@ impl Harm {
         if self.requests.is_any_likely() { self.affected } else { None }
     }
 
-    /// Widens the estimate if the load at a time after the failures differs from that before them. It has changed in between.
+    /// Widens the estimate if the load after the failures differs from the load before them, on which the estimate rests.
     pub(super) fn compare_load(&mut self, at: MonotonicTime, now: &ClientFailures) {
         let is_after =
             self.affected.is_some_and(|it| it.until < at && at.duration_since(it.until) <= COMPARED_TIME);
-        let Some(before) = self.assumed_load.filter(|_| is_after && !now.is_harmful()) else { return };
-        self.requests.widen(match has_changed(before, now.wanted, RATE_SECONDS) {
-            false => 0.0,
-            true if before > 0.0 => self.requests.assumed * (now.wanted / before - 1.0),
-            true => now.wanted * self.affected_seconds,
-        });
+        let Some(before) = self.assumed_load else { return };
+        if !is_after || now.is_harmful() {
+            return;
+        }
+
+        let difference = if !has_changed(before, now.wanted, RATE_SECONDS) {
+            0.0
+        } else if before > 0.0 {
+            self.requests.assumed * (now.wanted / before - 1.0)
+        } else {
+            now.wanted * self.affected_seconds
+        };
+        self.requests.widen(difference);
     }
 
     /// The share of failing requests in the last sample.
@@ -138,7 +147,7 @@ impl Harm {
             self.last.is_some() && unseen > MAX_BRIDGED.max(interval * MAX_POLL_INTERVALS);
     }
 
-    /// Adds the time since the last sample. Beyond the limit, the last time is extended.
+    /// Records the time since the last sample as unobserved. If the list is full, its last period is extended.
     fn add_unobserved(&mut self, until: MonotonicTime) {
         let from = self.last_at();
         let is_full = self.unobserved.len() >= MAX_UNOBSERVED;
@@ -190,28 +199,59 @@ impl Harm {
             }
             return;
         }
-        let [was_down, is_down] = [before, now].map(|failures| failures.down.to_limited());
-        self.requests.add_change(was_down, is_down, seconds);
-        self.requests.most += before.silent.to_limited().most.max(now.silent.to_limited().most) * seconds;
-        self.requests.most += (was_down.most - is_down.most).max(0.0) * RECONNECT_SECONDS;
-        self.requests.assumed += before.assumed.max(now.assumed) * seconds;
-        // The counters of the replies cover only the last part of a longer time.
-        let covered = (now.failed.counted + now.failed.missing) / now.failed.rate.max(f64::MIN_POSITIVE);
-        let is_after_start = span > interval * 2 && covered > 0.0;
-        let uncovered = seconds - if is_after_start { covered } else { covered.max(interval.as_secs_f64()) };
-        if uncovered > interval.as_secs_f64() / 2.0 {
-            let [earlier, later] = [before, now].map(|it| limit_by_chance(it.failed.rate, interval));
-            self.requests.add_change(earlier, later, uncovered);
-        }
-        let unserved_ends = [before, now].iter().filter(|failures| failures.down.slots > 0).count();
-        let unserved = seconds * unserved_ends as f64 / 2.0 + now.brief.seconds;
-        self.unserved_seconds =
-            (self.unserved_seconds + unserved.min(seconds.max(now.brief.seconds))).max(0.0);
+
+        self.estimate_unanswered_requests(&before, &now, seconds);
+        self.estimate_uncounted_errors(&before, &now, span, interval);
+        self.add_unserved_time(&before, &now, seconds);
+
         let earlier_seconds = self.affected_seconds;
         self.add_time(last_at, &before, at, &now, interval);
         if before.is_passing() && now.is_passing() {
             self.passing_seconds += self.affected_seconds - earlier_seconds;
         }
+    }
+
+    /// Adds the requests to owners that were down or silent in the `seconds` between two samples.
+    fn estimate_unanswered_requests(&mut self, before: &ClientFailures, now: &ClientFailures, seconds: f64) {
+        let down_before = before.down.to_limited();
+        let down_now = now.down.to_limited();
+        self.requests.add_change(down_before, down_now, seconds);
+
+        let silent_rate = before.silent.to_limited().most.max(now.silent.to_limited().most);
+        let recovered_rate = (down_before.most - down_now.most).max(0.0);
+        self.requests.most += silent_rate * seconds;
+        self.requests.most += recovered_rate * RECONNECT_SECONDS;
+        self.requests.assumed += before.assumed.max(now.assumed) * seconds;
+    }
+
+    /// Adds the errors in the first part of a long `span` between two samples. The counters of the servers cover only its last part.
+    fn estimate_uncounted_errors(
+        &mut self,
+        before: &ClientFailures,
+        now: &ClientFailures,
+        span: Duration,
+        interval: Duration,
+    ) {
+        let counted_seconds =
+            (now.failed.counted + now.failed.missing) / now.failed.rate.max(f64::MIN_POSITIVE);
+        let is_after_start = span > interval * 2 && counted_seconds > 0.0;
+        let covered =
+            if is_after_start { counted_seconds } else { counted_seconds.max(interval.as_secs_f64()) };
+
+        let uncovered = span.as_secs_f64() - covered;
+        if uncovered > interval.as_secs_f64() / 2.0 {
+            let earlier = limit_by_chance(before.failed.rate, interval);
+            let later = limit_by_chance(now.failed.rate, interval);
+            self.requests.add_change(earlier, later, uncovered);
+        }
+    }
+
+    /// Adds the time without service between two samples. Each sample with unserved slots stands for half of the `seconds`.
+    fn add_unserved_time(&mut self, before: &ClientFailures, now: &ClientFailures, seconds: f64) {
+        let unserved_ends = [before, now].iter().filter(|failures| failures.down.slots > 0).count();
+        let unserved = seconds * unserved_ends as f64 / 2.0 + now.brief.seconds;
+        let longest = seconds.max(now.brief.seconds);
+        self.unserved_seconds = (self.unserved_seconds + unserved.min(longest)).max(0.0);
     }
 
     /// Extends the time in which clients were affected. A change is placed halfway between the two samples that show it.

@@ -285,15 +285,16 @@ impl Incident {
             }
         };
         self.chart.add(sample.at, share, interval);
-        let earlier = own.map(|own| own.failed.earlier_time()).filter(|time| !time.is_zero());
-        if let Some(since) =
-            earlier.map(|time| sample.at.minus(time)).or(is_after_quiet_time.then_some(before))
-        {
-            self.chart.raise_since(since, share.unwrap_or(0.0));
+
+        let earlier_time = own.map_or(Duration::ZERO, |own| own.failed.earlier_time());
+        if !earlier_time.is_zero() {
+            self.chart.raise_since(sample.at.minus(earlier_time), share.unwrap_or(0.0));
+        } else if is_after_quiet_time {
+            self.chart.raise_since(before, share.unwrap_or(0.0));
         }
     }
 
-    /// Lets it begin at the first of the events that a finding sums up, and count the failures since then again.
+    /// Moves the start of the incident to the first of the events that a finding sums up. The failures since then are counted again.
     pub(super) fn begin_earlier(&mut self, at: MonotonicTime, samples: &mut Samples, interval: Duration) {
         let has_first_failures = samples.release_since(at, interval * 2);
         self.started_at = at;

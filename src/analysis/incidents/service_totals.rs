@@ -14,7 +14,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Slots times seconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SlotSeconds {
-    /// Those of which it is known whether they were served.
+    /// The slot seconds of which the exporter knows whether they were served.
     pub(crate) observed: f64,
     pub(crate) unserved: ByReason<f64>,
 }
@@ -63,38 +63,52 @@ impl ServiceTotals {
         outage: Option<TotalOutage>,
         max_silence: Duration,
     ) {
-        let view = poll.view;
-        let at = poll.view.polled_at;
         if let Some(outage) = outage {
             let mut all = Outage::default();
             all.add_slots(GapReason::NoOwner, SLOT_COUNT.into());
             self.proven.add_outage(&all, outage.period.seconds());
         }
-        let Some(failures) = poll.failures.filter(|_| poll.summary.had_slots && view.count_reachable() > 0)
-        else {
-            self.unobserved += f64::from(SLOT_COUNT) * seconds;
-            return self.silent.clear();
+
+        let is_observed = poll.summary.had_slots && poll.view.count_reachable() > 0;
+        let failures = match poll.failures {
+            Some(failures) if is_observed => failures,
+            _ => {
+                self.unobserved += f64::from(SLOT_COUNT) * seconds;
+                self.silent.clear();
+                return;
+            }
         };
+
         // A stall of all nodes proves time that no poll has observed.
-        let observed =
-            failures.brief.unserved.iter().sum::<f64>().clamp(0.0, std::mem::take(&mut self.unobserved));
+        let observed = failures.brief.unserved.iter().sum::<f64>().clamp(0.0, self.unobserved);
+        self.unobserved = 0.0;
+
+        let served_slots = u32::from(SLOT_COUNT).saturating_sub(failures.down.slots + failures.silent.slots);
         let mut new = SlotSeconds { observed, unserved: failures.brief.unserved };
         new.add_outage(&failures.down, seconds);
-        new.add_served(
-            u32::from(SLOT_COUNT).saturating_sub(failures.down.slots + failures.silent.slots),
-            seconds,
-        );
+        new.add_served(served_slots, seconds);
+
+        let at = poll.view.polled_at;
         self.silent.retain(|earlier| at.duration_since(earlier.at) <= max_silence);
+        self.decide_silent_polls(&failures, &mut new);
+        if failures.silent.slots > 0 {
+            self.silent.push(SilentPoll { at, seconds, failures });
+        }
+
+        self.proven.add(SlotSeconds { unserved: new.unserved.map(|time| time.max(0.0)), ..new });
+    }
+
+    /// Adds the time of earlier silent polls to `new`, if the present `failures` show whether the silent owners served their clients.
+    /// The other silent polls are kept while a later poll may still show it.
+    fn decide_silent_polls(&mut self, failures: &ClientFailures, new: &mut SlotSeconds) {
         for earlier in std::mem::take(&mut self.silent) {
-            if earlier.failures.was_working(&failures) {
+            if earlier.failures.was_working(failures) {
                 new.add_served(earlier.failures.silent.slots, earlier.seconds);
-            } else if earlier.failures.was_blocked(&failures) {
+            } else if earlier.failures.was_blocked(failures) {
                 new.add_outage(&earlier.failures.silent, earlier.seconds);
             } else if failures.silent.slots > 0 || failures.is_in_doubt() {
                 self.silent.push(earlier);
             }
         }
-        self.silent.extend((failures.silent.slots > 0).then_some(SilentPoll { at, seconds, failures }));
-        self.proven.add(SlotSeconds { unserved: new.unserved.map(|time| time.max(0.0)), ..new });
     }
 }

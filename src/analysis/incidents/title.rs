@@ -106,20 +106,18 @@ impl Incident {
             let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();
             (urgent.result.severity, is_consequence, urgent.result.rank())
         });
-        if let Some(UrgentFinding { result, finding, .. }) = first {
-            let check = result.check.code.into();
-            let summary = shorten(&finding.summary);
-            self.worst = WorstMoment {
-                at: poll.view.polled_at,
-                check,
-                summary,
-                share,
-                is_alert_due,
-                severity: Some(severity),
-            };
-            if self.first_alert.is_none() {
-                self.severity = severity;
-            }
+        let Some(UrgentFinding { result, finding, .. }) = first else { return };
+
+        self.worst = WorstMoment {
+            at: poll.view.polled_at,
+            check: result.check.code.into(),
+            summary: shorten(&finding.summary),
+            share,
+            is_alert_due,
+            severity: Some(severity),
+        };
+        if self.first_alert.is_none() {
+            self.severity = severity;
         }
     }
 }

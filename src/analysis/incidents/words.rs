@@ -227,14 +227,13 @@ impl Incident {
     /// Its cause, and when clients were served again.
     pub fn describe_cause(&self, clock: WallClock) -> String {
         let cause = format!("{}.", self.name_cause());
-        let who = if self.harm.find_affected_clients().is_some() { "Clients" } else { "All slots" };
-        match self.harm.affected.filter(|_| self.is_end_known && self.harm.has_ended()) {
-            Some(period) => format!(
-                "{cause} {who} were served again at {} UTC.",
-                self.describe_moment(period.until, clock)
-            ),
-            None => cause,
+        let Some(period) = self.harm.affected else { return cause };
+        if !self.is_end_known || !self.harm.has_ended() {
+            return cause;
         }
+
+        let who = if self.harm.find_affected_clients().is_some() { "Clients" } else { "All slots" };
+        format!("{cause} {who} were served again at {} UTC.", self.describe_moment(period.until, clock))
     }
 
     /// A sentence about the time for which clients were affected, for a notification.

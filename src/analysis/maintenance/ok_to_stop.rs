@@ -113,11 +113,14 @@ pub fn answer(
         return Ok(StopAnswer::cannot_tell("no node of the cluster has replied yet"));
     };
     let Selection { members, unknown } = select_nodes(&result.view, names);
-    match (unknown.is_empty(), result.is_stale(now)) {
-        (false, _) => Err(unknown),
-        (true, true) => Ok(StopAnswer::cannot_tell("the last poll is too long ago")),
-        (true, false) => Ok(StopSimulation::new(result).stop(&members)),
+    if !unknown.is_empty() {
+        return Err(unknown);
     }
+    if result.is_stale(now) {
+        return Ok(StopAnswer::cannot_tell("the last poll is too long ago"));
+    }
+
+    Ok(StopSimulation::new(result).stop(&members))
 }
 
 /// Simulates that nodes of a cluster stop. A plan can simulate its steps before that.

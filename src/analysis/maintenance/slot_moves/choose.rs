@@ -201,16 +201,19 @@ impl Planner<'_> {
         let mut sources = self.find_amounts(true, mean);
         let mut targets = self.find_amounts(false, mean);
         let mut transfers = Vec::new();
-        while let (Some(source), Some(target)) = (sources.last_mut(), targets.last_mut()) {
-            let amount = source.1.min(target.1);
-            let staying = self.find_oversized_slot(source.0, mean).map(|(slot, _)| slot);
-            transfers.push(Transfer { source: source.0, target: target.0, amount, staying });
+        while let Some((source, surplus)) = sources.last_mut()
+            && let Some((target, shortfall)) = targets.last_mut()
+        {
+            let amount = surplus.min(*shortfall);
+            let staying = self.find_oversized_slot(*source, mean).map(|(slot, _)| slot);
+            transfers.push(Transfer { source: *source, target: *target, amount, staying });
+
             // The node with the larger difference is also part of the next transfer.
-            if source.1 > target.1 {
-                source.1 -= amount;
+            if *surplus > *shortfall {
+                *surplus -= amount;
                 targets.pop();
             } else {
-                target.1 -= amount;
+                *shortfall -= amount;
                 sources.pop();
             }
         }
@@ -222,14 +225,15 @@ impl Planner<'_> {
         let level = if self.drained.is_some() { self.level_after_drain() } else { mean };
         let mut amounts = Vec::new();
         for index in self.is_source.iter().positions(|is_source| *is_source == of_sources) {
-            let amount = match of_sources {
-                true if self.drained == Some(index) => self.load(index),
-                true if self.is_dominated(index, mean) => continue,
-                true => self.load(index) - level,
-                false if self.is_full[index] => continue,
-                false => level - self.load(index),
-            };
-            amounts.push((index, amount));
+            if of_sources {
+                if self.drained == Some(index) {
+                    amounts.push((index, self.load(index)));
+                } else if !self.is_dominated(index, mean) {
+                    amounts.push((index, self.load(index) - level));
+                }
+            } else if !self.is_full[index] {
+                amounts.push((index, level - self.load(index)));
+            }
         }
         amounts.retain(|(_, amount)| *amount > 0.0);
         amounts.sort_by(|one, other| one.1.total_cmp(&other.1));
@@ -344,11 +348,12 @@ impl Planner<'_> {
                 self.limits.migration_target_memory_ratio * 100.0
             ));
         }
-        let heaviest = self.nodes.iter().flat_map(|node| node.slots.iter().map(move |slot| (node, slot)));
-        let heaviest = heaviest
-            .max_by(|one, other| one.1.1.get(self.measure).total_cmp(&other.1.1.get(self.measure)))?;
-        let (node, (slot, load)) = heaviest;
-        let share = load.get(self.measure) / mean * 100.0;
+        let slots = self
+            .nodes
+            .iter()
+            .flat_map(|node| node.slots.iter().map(move |(slot, load)| (node, slot, load.get(self.measure))));
+        let (node, slot, highest_load) = slots.max_by(|(.., one), (.., other)| one.total_cmp(other))?;
+        let share = highest_load / mean * 100.0;
         Some(format!(
             "slots cannot be divided: slot {slot} of {} alone has {share:.0} % of a node's even share",
             node.label

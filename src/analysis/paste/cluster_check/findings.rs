@@ -87,10 +87,16 @@ fn find_several_owners(report: &Report) -> Decision {
 
 fn find_uncovered_slots(report: &Report) -> Decision {
     let missing = SlotSet::all().difference(&SlotSet::union_of(list_owners(report).map(|(_, slots)| slots)));
-    if report.is_covered.or(missing.is_empty().then_some(true))? {
+    let is_covered = match report.is_covered {
+        Some(is_covered) => is_covered,
+        None if missing.is_empty() => true,
+        None => return None,
+    };
+    if is_covered {
         return Some(Vec::new());
     }
-    let missing = missing.non_empty().filter(|_| report.has_all_nodes());
+
+    let missing = if report.has_all_nodes() { missing.non_empty() } else { None };
     let headline = match &missing {
         Some(slots) => {
             format!("{} uncovered ({:.1} %).", format_count(slots.len(), "slot"), slots.share() * 100.0)
@@ -144,15 +150,18 @@ fn find_split_brain(report: &Report) -> Decision {
     let mut claimed = SlotSet::new();
     let mut shared = SlotSet::new();
     let mut ids = BTreeSet::new();
-    for (_, slots) in list_owners(report).filter(|(node, _)| ids.insert((&node.id, &node.address))) {
+    for (node, slots) in list_owners(report) {
+        let is_new = ids.insert((&node.id, &node.address));
+        if !is_new {
+            continue;
+        }
         shared = shared.union(&claimed.intersection(slots));
         claimed = claimed.union(slots);
     }
     if shared.is_empty() {
-        return (report.do_nodes_agree == Some(true)
-            && report.unreachable.is_empty()
-            && report.has_all_nodes())
-        .then(Vec::new);
+        let is_ruled_out =
+            report.do_nodes_agree == Some(true) && report.unreachable.is_empty() && report.has_all_nodes();
+        return if is_ruled_out { Some(Vec::new()) } else { None };
     }
     let claiming = list_owners(report).filter(|(_, slots)| !slots.is_disjoint(&shared));
     let claiming = claiming.map(|(node, _)| &node.address).collect_vec();
