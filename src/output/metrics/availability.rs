@@ -21,10 +21,7 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
         "node_requests_failed_total",
         "Requests of applications that got an error since the exporter started, without errors that are part of normal operation",
-        KnownNode(|result, index| {
-            count_requests(result, index, |it| it.failed_total)
-                .filter(|_| counts_errors(&result.view.members[index]))
-        }),
+        KnownNode(count_failed_requests),
     ),
     Metric::counter(
         "node_request_errors_total",
@@ -52,17 +49,7 @@ pub(super) static METRICS: &[Metric] = &[
         "failover_traffic_ratio",
         "Command rate of a shard after a recent failover, divided by its rate before the failover; absent if \
          the shard had too few commands",
-        ClusterBy(&["redis_shard"], |result, emit| {
-            let shards = result.history.failover_traffic.iter().filter_map(|traffic| {
-                Some((
-                    &result.view.member(traffic.new_primary).filter(|it| it.is_up())?.shard,
-                    traffic.ratio()?,
-                ))
-            });
-            for (shard, ratio) in BTreeMap::from_iter(shards) {
-                emit(&[("redis_shard", shard)], ratio.into());
-            }
-        }),
+        ClusterBy(&["redis_shard"], emit_failover_traffic),
     ),
     Metric::gauge(
         "node_full_in_seconds",
@@ -98,10 +85,32 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
+/// Emits one ratio for each shard whose new primary replies. Of several failovers in a shard, the last in the list counts.
+fn emit_failover_traffic(result: &PollResult, emit: &mut EmitSample<'_>) {
+    let mut by_shard = BTreeMap::new();
+    for traffic in &result.history.failover_traffic {
+        if let Some(primary) = result.view.member(traffic.new_primary)
+            && primary.is_up()
+            && let Some(ratio) = traffic.ratio()
+        {
+            by_shard.insert(&primary.shard, ratio);
+        }
+    }
+
+    for (shard, ratio) in by_shard {
+        emit(&[("redis_shard", shard)], ratio.into());
+    }
+}
+
 fn emit_errors(result: &PollResult, member: &Member, emit: &mut EmitSample<'_>) {
-    let index = result.view.index_of(member.id).filter(|_| counts_errors(member));
-    let Some(requests) = index.and_then(|index| result.history.requests.get(index)) else { return };
-    emit_by_error_code(requests.error_totals.iter().map(|(code, total)| (*code, *total as u64)), emit);
+    if !counts_errors(member) {
+        return;
+    }
+    let Some(index) = result.view.index_of(member.id) else { return };
+    let Some(requests) = result.history.requests.get(index) else { return };
+
+    let totals = requests.error_totals.iter().map(|(code, total)| (*code, *total as u64));
+    emit_by_error_code(totals, emit);
 }
 
 /// Whether a node has replied with its errors by code. Without them, failed requests are not known.
@@ -109,8 +118,17 @@ fn counts_errors(member: &Member) -> bool {
     member.snapshot_with_info().is_some_and(|snapshot| snapshot.error_counts.is_complete())
 }
 
-/// A total of a node that replies.
+fn count_failed_requests(result: &PollResult, index: usize) -> Option<SampleValue> {
+    if !counts_errors(result.view.members.get(index)?) {
+        return None;
+    }
+    count_requests(result, index, |requests| requests.failed_total)
+}
+
+/// Reads one request counter of a node; `None` if the node has not replied to INFO.
 fn count_requests(result: &PollResult, index: usize, count: fn(&NodeRequests) -> f64) -> Option<SampleValue> {
     result.view.members.get(index)?.info()?;
-    Some((count(result.history.requests.get(index)?) as u64).into())
+
+    let requests = result.history.requests.get(index)?;
+    Some((count(requests) as u64).into())
 }

@@ -145,12 +145,7 @@ pub(super) static METRICS: &[Metric] = &[
         "voting_primaries_reachable",
         "Voting primaries in the largest group of reachable nodes that see each other as alive; absent if \
          only the exporter misses a quorum",
-        Cluster(|result| {
-            let view = &result.view;
-            let votes = result.view.count_reachable_voting_primaries();
-            if_seen_now(result, votes)
-                .filter(|_| votes >= view.quorum() || !Votes::from_best_side(view).has_quorum())
-        }),
+        Cluster(count_reachable_votes),
     ),
     Metric::gauge(
         "quorum_size",
@@ -254,6 +249,18 @@ pub(super) static METRICS: &[Metric] = &[
         Cluster(|result| if_seen_now(result, result.view.max_bus_message_rate(result.view.node_timeout()))),
     ),
 ];
+
+/// The voting primaries that the exporter reaches; `None` if they are too few, while the cluster itself has a quorum.
+fn count_reachable_votes(result: &PollResult) -> Option<SampleValue> {
+    let view = &result.view;
+    let votes = view.count_reachable_voting_primaries();
+    let sample = if_seen_now(result, votes)?;
+
+    if votes < view.quorum() && Votes::from_best_side(view).has_quorum() {
+        return None;
+    }
+    Some(sample)
+}
 
 /// A value of the topology, which stays as it was last seen while no node replies.
 fn if_ever_seen(result: &PollResult, value: usize) -> Option<SampleValue> {

@@ -17,9 +17,9 @@ const MAX_SAMPLES_PER_NODE: usize = 2048;
 /// What happens to samples of a node that have the same labels as an earlier one, or that exceed [`MAX_SAMPLES_PER_NODE`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Duplicates {
-    /// For the exposition.
+    /// They are left out, as the reply to a scrape requires.
     Dropped,
-    /// For a hash. The search for them would take longer than the hash itself.
+    /// They stay. For a hash of the samples, the search for duplicates would take longer than the hash itself.
     Kept,
 }
 
@@ -82,27 +82,28 @@ impl ClusterSamples {
             return;
         }
         let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
-        let value = match metric.source {
-            SampleSource::Cluster(read) => read(&self.result),
+        match metric.source {
+            SampleSource::Cluster(read) => {
+                if let Some(value) = read(&self.result) {
+                    emit(&labels, value);
+                }
+            }
             SampleSource::ClusterTime(read) => {
-                read(&self.result).map(|at| self.now.to_wall_time(at).as_seconds().into())
+                if let Some(at) = read(&self.result) {
+                    emit(&labels, self.now.to_wall_time(at).as_seconds().into());
+                }
             }
             SampleSource::ClusterBy(_, read) => {
-                return read(&self.result, &mut |extra, value| {
-                    emit(&SampleLabels { extra, ..labels }, value);
-                });
+                read(&self.result, &mut |extra, value| emit(&SampleLabels { extra, ..labels }, value));
             }
             SampleSource::KnownNodeBy(..) | SampleSource::NodeBy(..) => {
                 self.emit_labelled_values(metric.source, duplicates, emit);
-                return self.emit_seeds(metric, emit);
+                self.emit_seeds(metric, emit);
             }
             _ => {
                 self.emit_node_values(row, emit);
-                return self.emit_seeds(metric, emit);
+                self.emit_seeds(metric, emit);
             }
-        };
-        if let Some(value) = value {
-            emit(&labels, value);
         }
     }
 
@@ -125,7 +126,11 @@ impl ClusterSamples {
             emitted.clear();
             let member = &self.result.view.members[*index];
             read_labelled_values(source, &self.result, member, &mut |extra, value| {
-                if duplicates == Duplicates::Kept || add_new_labels(&mut emitted, extra) {
+                let is_emitted = match duplicates {
+                    Duplicates::Kept => true,
+                    Duplicates::Dropped => add_new_labels(&mut emitted, extra),
+                };
+                if is_emitted {
                     emit(&SampleLabels { common, extra }, value);
                 }
             });
@@ -145,9 +150,14 @@ impl ClusterSamples {
 
 /// Adds the hash of the labels to the sorted hashes of a node. Returns false if it is among them, or if they are too many.
 fn add_new_labels(emitted: &mut Vec<u64>, labels: &[(&str, &str)]) -> bool {
+    if emitted.len() >= MAX_SAMPLES_PER_NODE {
+        return false;
+    }
+
     let hash = hash_label_values(labels);
-    let position = emitted.binary_search(&hash).err().filter(|_| emitted.len() < MAX_SAMPLES_PER_NODE);
-    position.map(|position| emitted.insert(position, hash)).is_some()
+    let Err(position) = emitted.binary_search(&hash) else { return false };
+    emitted.insert(position, hash);
+    true
 }
 
 /// A source with a single value per node.

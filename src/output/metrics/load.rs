@@ -14,7 +14,7 @@ pub(super) static METRICS: &[Metric] = &[
         "node_busy_ratio",
         "Share of the last 15 seconds in which the main thread was busy (INFO used_active_time_main_thread, else \
          eventloop_duration_sum, else CPU time). Too high on Valkey before 9.1 while I/O threads are active",
-        KnownNode(|result, index| round(result.history.loads.get(index)?.busy?.share).or(Some(0.0.into()))),
+        KnownNode(read_busy_share),
     ),
     Metric::gauge(
         "node_activity_time_ratio",
@@ -24,7 +24,7 @@ pub(super) static METRICS: &[Metric] = &[
         KnownNodeBy(&["activity"], |result, member, emit| {
             let Some(time) = find_time_use(result, member) else { return };
             for activity in Activity::ALL {
-                if let Some(share) = round(time.share_of(activity)) {
+                if let Some(share) = round_share(time.share_of(activity)) {
                     emit(&[("activity", activity.as_str())], share);
                 }
             }
@@ -65,17 +65,29 @@ pub(super) static METRICS: &[Metric] = &[
         "node_slowlog_last_duration_seconds",
         "Duration of the newest command in the slow log, which is read after a stall, when its length changes, and at least every 5 minutes; \
          absent if it is empty, and without the optional permission +slowlog|get (SLOWLOG GET)",
-        KnownNode(|result, index| {
-            Some(result.history.loads.get(index)?.slow_log.as_ref()?.as_ref().ok()?.first()?.seconds.into())
-        }),
+        KnownNode(read_last_slow_duration),
     ),
 ];
 
-fn find_time_use<'a>(result: &'a PollResult, member: &Member) -> Option<&'a TimeUse> {
-    result.history.loads.get(result.view.index_of(member.id)?)?.time_use.as_deref()
+fn read_busy_share(result: &PollResult, index: usize) -> Option<SampleValue> {
+    let busy = result.history.loads.get(index)?.busy?;
+    Some(round_share(busy.share).unwrap_or(0.0.into()))
 }
 
-/// A share to the nearest 0.1 %; `None` if that is 0.
-fn round(share: f64) -> Option<SampleValue> {
-    Some((share * 1e3).round() / 1e3).filter(|share| *share > 0.0).map(SampleValue::from)
+fn read_last_slow_duration(result: &PollResult, index: usize) -> Option<SampleValue> {
+    let load = result.history.loads.get(index)?;
+    let Some(Ok(commands)) = &load.slow_log else { return None };
+    let newest = commands.first()?;
+    Some(newest.seconds.into())
+}
+
+fn find_time_use<'a>(result: &'a PollResult, member: &Member) -> Option<&'a TimeUse> {
+    let index = result.view.index_of(member.id)?;
+    result.history.loads.get(index)?.time_use.as_deref()
+}
+
+/// Rounds a share to the nearest 0.1 %; `None` if the result is 0.
+fn round_share(share: f64) -> Option<SampleValue> {
+    let rounded = (share * 1e3).round() / 1e3;
+    if rounded > 0.0 { Some(rounded.into()) } else { None }
 }

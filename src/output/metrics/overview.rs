@@ -9,6 +9,15 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{CheckState, Severity};
 use rce_diagnosis::checks::{compute_fragmentation_limit, compute_gossip_limit, find_uncounted_harm};
 
+/// The value of `rediscluster_verdict` if no node replies, while the cluster may still work. It is above the rank of every verdict.
+const VERDICT_P1_STATE_UNKNOWN: u32 = 5;
+
+/// The value of `rediscluster_view_rank` if the last poll is too old. Even an exporter that reaches no node ranks higher.
+const RANK_STALE: f64 = -1.0;
+
+/// The value of `rediscluster_view_rank` if all nodes are known to be down. That is more than no knowledge, and less than one reply.
+const RANK_ALL_DOWN: f64 = 0.5;
+
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "verdict",
@@ -113,16 +122,24 @@ fn rank_verdict(result: &PollResult) -> u32 {
     let mut pages = result.check_results.iter().filter(|it| it.severity == Severity::P1);
     let is_unreachable =
         pages.any(|it| it.check.alerting.needs_all_exporters && !it.state.findings().is_empty());
-    if is_unreachable && !is_known_to_be_down(result) { 5 } else { compute_verdict(result).rank().into() }
+    if is_unreachable && !is_known_to_be_down(result) {
+        return VERDICT_P1_STATE_UNKNOWN;
+    }
+
+    compute_verdict(result).rank().into()
 }
 
 fn rank_view(result: &PollResult) -> f64 {
     let is_stale = result.check_results.iter().all(|it| matches!(it.state, CheckState::Unknown(_)));
-    match result.view.count_reachable() {
-        _ if is_stale => -1.0,
-        0 if is_known_to_be_down(result) => 0.5,
-        nodes => nodes as f64,
+    if is_stale {
+        return RANK_STALE;
     }
+
+    let reachable = result.view.count_reachable();
+    if reachable == 0 && is_known_to_be_down(result) {
+        return RANK_ALL_DOWN;
+    }
+    reachable as f64
 }
 
 fn is_known_to_be_down(result: &PollResult) -> bool {

@@ -16,9 +16,14 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     let time_basis = incident.find_basis_of_time();
     let requests_basis = incident.find_basis_of_requests();
     let is_time_known = time_basis != Basis::Unknown;
-    let ((peak, peak_basis), (lost_keys, keys_basis)) = (incident.find_peak(), incident.find_lost_keys());
-    let (affected, (least_estimate, most_estimate)) =
-        (harm.find_affected_clients(), harm.requests.limit_estimate());
+
+    let (peak, peak_basis) = incident.find_peak();
+    let (lost_keys, keys_basis) = incident.find_lost_keys();
+    let affected = harm.find_affected_clients();
+    let (least_estimate, most_estimate) = harm.requests.limit_estimate();
+    // Without the duration of the failures, their number has no upper limit.
+    let round_upper_limit =
+        |most: Option<f64>| if is_time_known { most.map(|most| most.round() as u64) } else { None };
     let periods = |all: &[Period]| {
         Json::from_iter(all.iter().map(|it| json!({ "from": time(it.from), "until": time(it.until) })))
     };
@@ -49,12 +54,12 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
         "failed_requests": {
             "count": incident.count_failed_requests(),
             "at_least": harm.requests.least.round() as u64,
-            "at_most": harm.requests.most().filter(|_| is_time_known).map(|most| most.round() as u64),
+            "at_most": round_upper_limit(harm.requests.most()),
             "basis": requests_basis.as_str(),
             "counted_errors": harm.requests.counted.round() as u64,
             "estimated": {
                 "at_least": least_estimate.round() as u64,
-                "at_most": most_estimate.filter(|_| is_time_known).map(|most| most.round() as u64),
+                "at_most": round_upper_limit(most_estimate),
             },
             "reasons_for_limits": incident.list_reasons_for_limits().iter().map(|(name, _)| *name).collect::<Json>(),
         },

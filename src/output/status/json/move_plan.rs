@@ -66,7 +66,13 @@ fn move_to_json(plan: &MovePlan, slot_move: &Move) -> Json {
 
 /// Why the plan cannot promise its goal; `None` if it can.
 fn find_doubt(plan: &MovePlan) -> Option<String> {
-    let assumed = plan.assumed_goal().filter(|_| !plan.batches.is_empty());
-    let doubt = assumed.map(|measure| format!("there is no measurement of {} per slot", measure.as_str()));
-    plan.obstacle.clone().or(doubt)
+    if let Some(obstacle) = &plan.obstacle {
+        return Some(obstacle.clone());
+    }
+    if plan.batches.is_empty() {
+        return None;
+    }
+
+    let assumed = plan.assumed_goal()?;
+    Some(format!("there is no measurement of {} per slot", assumed.as_str()))
 }

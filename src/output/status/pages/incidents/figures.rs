@@ -90,14 +90,15 @@ fn describe_requests(incident: &Incident) -> String {
         (Basis::Unknown, Some(count)) if incident.harm.affected.is_some() => format!("Unknown, but {count}."),
         _ => return UNKNOWN.to_owned(),
     };
-    let parts = match (sum.counted >= 1.0, sum.limit_estimate().1.is_none_or(|most| most >= 1.0)) {
-        (true, true) => {
-            format!("Servers counted {counted}. The rest is estimated from the rate before the fault.")
-        }
-        (true, false) => format!("Servers counted {counted}."),
-        (false, _) => {
-            "No server counted them, so they are estimated from the rate before the fault.".to_owned()
-        }
+    let (_, most_estimated) = sum.limit_estimate();
+    let has_counted_part = sum.counted >= 1.0;
+    let has_estimated_part = most_estimated.is_none_or(|most| most >= 1.0);
+    let parts = if !has_counted_part {
+        "No server counted them, so they are estimated from the rate before the fault.".to_owned()
+    } else if has_estimated_part {
+        format!("Servers counted {counted}. The rest is estimated from the rate before the fault.")
+    } else {
+        format!("Servers counted {counted}.")
     };
     let reasons = incident.list_reasons_for_limits().into_iter().map(|(_, sentence)| sentence);
     [&*total, &parts].into_iter().chain(reasons).join(" ")

@@ -84,15 +84,21 @@ impl<'a> Marks<'a> {
         let start = history.shard_series.find_start(steps);
         let mut events = history.event_log.newest_first();
         events.retain(|event| event.seen_at >= start);
-        let mut marks = Vec::new();
         let mut groups = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen_problems = BTreeSet::new();
         for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
-            let kind = Kind::from_event(&group[0].event);
-            let is_repeated = identify_problem(&group[0].event).is_some_and(|problem| !seen.insert(problem));
-            groups.push(((is_repeated, kind, Reverse(group[0].seen_at)), group));
+            let first = group[0];
+            let mut is_repeated = false;
+            if let Some(problem) = identify_problem(&first.event) {
+                is_repeated = !seen_problems.insert(problem);
+            }
+
+            let rank = (is_repeated, Kind::from_event(&first.event), Reverse(first.seen_at));
+            groups.push((rank, group));
         }
         groups.sort_by_key(|(rank, _)| *rank);
+
+        let mut marks = Vec::new();
         for ((is_repeated, kind, Reverse(at)), group) in groups.into_iter().take(MAX_MARKS) {
             let shards = group.iter().flat_map(|event| list_shards(event, view)).collect();
             let text = render_events(&group, &history.event_log);
@@ -129,13 +135,16 @@ impl<'a> Marks<'a> {
     /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most telling one is drawn.
     /// Repetitions are short, so that they do not hide the figures.
     pub(super) fn render_lines(&self, shard: &str) -> Markup {
-        let (mut paths, mut drawn) = (BTreeMap::<Kind, String>::new(), BTreeSet::new());
-        for mark in self.of_shard(shard).filter(|mark| drawn.insert(self.to_x(mark) as usize)) {
-            paths
-                .entry(mark.kind)
-                .or_default()
-                .push_str(&draw_vertical_line(self.to_x(mark), mark.is_repeated));
+        let mut paths = BTreeMap::<Kind, String>::new();
+        let mut drawn_steps = BTreeSet::new();
+        for mark in self.of_shard(shard) {
+            let x = self.to_x(mark);
+            let is_first_in_step = drawn_steps.insert(x as usize);
+            if is_first_in_step {
+                paths.entry(mark.kind).or_default().push_str(&draw_vertical_line(x, mark.is_repeated));
+            }
         }
+
         html! { @for (kind, path) in paths { path.mark.(kind.to_class()) d=(path) {} } }
     }
 
