@@ -73,12 +73,14 @@ impl History {
     ) -> (PreviousPoll, HistorySummary) {
         self.parse_cache.remove_unused();
         self.interval = interval;
+
         let last = if view.is_other_cluster { None } else { self.last_poll().cloned() };
         self.continue_restore(view);
         if view.is_other_cluster {
             self.forget_cluster();
         }
         self.last_view = Some(Arc::clone(view));
+
         let previous = self.trackers.last_replies.find_previous_poll(view, last);
         let mut summary = self.trackers.update(view, &previous, &self.resolved_names, interval, limits);
         summary.hot_slots.clone_from(&self.hot_slots);

@@ -108,11 +108,13 @@ impl Incidents {
         let elapsed = if absence.is_some() { Duration::ZERO } else { elapsed };
         let outage = self.outage_proof.add_poll(poll, elapsed);
         let findings = list_urgent_findings(poll.check_results);
+
         // Peers flag a silent node after one and a half node timeouts at most.
         let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
         let max_silence = max_silence.saturating_add(poll.interval * 2).min(LOOKBACK);
         self.samples.add(now, poll.failures, max_silence);
         self.totals.add_poll(poll, elapsed.as_secs_f64(), outage, max_silence);
+
         for urgent in &findings {
             if !self.all.iter().any(|incident| incident.has(urgent)) {
                 self.assign(urgent, &findings, poll);
@@ -120,6 +122,7 @@ impl Incidents {
             }
         }
         joining::gather_groups(&mut self.all, &findings, poll);
+
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).follow_findings(&findings, absence, poll);
         }
@@ -130,6 +133,7 @@ impl Incidents {
         for incident in self.all.iter_mut().filter(|it| it.is_final && it.follow_ups.needs_polls(now)) {
             Arc::make_mut(incident).follow_ups.follow_servers(poll.view);
         }
+
         self.remove_old(now);
         self.all.iter().rev().filter(|incident| incident.is_recorded()).cloned().collect()
     }
@@ -188,6 +192,7 @@ impl Incidents {
         if let Some((_, incident)) = closest.filter(|(relation, _)| is_full || relation.is_some()) {
             return Arc::make_mut(incident).add_finding(urgent, poll);
         }
+
         // The first polls show what is wrong, and not since when.
         let is_start_known =
             self.watching_since.is_some_and(|first| urgent.since > first.plus(poll.interval * 2));
@@ -221,6 +226,7 @@ impl Incidents {
             let rank = incident.rank.map(|(severity, is_harmless)| (severity, !is_cause, is_harmless));
             (rank.is_none(), rank, !incident.harm.is_ongoing())
         });
+
         for incident in open {
             let incident = Arc::make_mut(incident);
             incident.verify_outage(poll, &mut outage);
@@ -236,10 +242,12 @@ impl Incidents {
             !incident.is_final
                 || (incident.is_recorded() && now.duration_since(incident.last_seen) <= MAX_AGE)
         });
+
         let ended = self.all.iter().enumerate().filter(|(_, incident)| incident.is_final);
         if ended.clone().count() <= MAX_ENDED {
             return;
         }
+
         let without_alert = ended.clone().find(|(_, incident)| incident.first_alert.is_none());
         // Of the others, the newer half always stays.
         let older = ended.take(MAX_ENDED / 2);

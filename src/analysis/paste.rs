@@ -136,11 +136,13 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
     if texts.iter().map(|text| text.bytes.len() as u64).sum::<u64>() > MAX_BYTES {
         return Err(PasteError::TooLarge);
     }
+
     let mut found = Found::default();
     for text in texts {
         found.read_text(text)?;
     }
     let Found { parts, reports, mut skipped, explanation, .. } = found;
+
     if parts::count_ids(&parts) > MAX_NODES {
         return Err(PasteError::TooManyNodes);
     }
@@ -155,10 +157,12 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
     if parts::has_several_clusters(&parts) || reports.has_several_clusters {
         return Err(PasteError::SeveralClusters);
     }
+
     // Next to a node table, a result of redis-cli without its list of nodes is a quotation.
     let mut report = reports.best;
     let has_table = parts.iter().any(|part| part.kind.is_table());
     skipped.extend(report.take_if(|report| has_table && report.nodes.is_empty()).map(Skipped::from));
+
     let nodes = nodes::assign_to_nodes(parts, &mut skipped);
     Ok(judge_nodes(settings, &nodes, report.as_ref(), skipped))
 }
@@ -176,6 +180,7 @@ fn judge_nodes(
     let whole_tables = has_both_kinds
         .then(|| analyze_tables(settings, nodes, &of_each, |table| !table.rows.is_incomplete()));
     let whole_tables = whole_tables.as_ref().unwrap_or(&all_tables);
+
     let mut result = analyze_all_nodes(settings, nodes, &all_tables.result.view);
     for check_result in &mut result.check_results {
         check_result.state = decidable::restrict(check_result, &all_tables, whole_tables, nodes);
@@ -186,11 +191,13 @@ fn judge_nodes(
         let wanted_replicas = settings.expect.replicas_per_primary.map(|wanted| wanted as usize);
         cluster_check::add_results(&mut result.check_results, report, wanted_replicas);
     }
+
     for check_result in &mut result.check_results {
         check_result.since = vec![result.view.polled_at; check_result.state.findings().len()];
     }
     result.impact = None;
     result.notes = Vec::from_iter(addresses::note_addresses(nodes, report));
+
     let may_lack_slots = whole_tables.completeness.slots.is_incomplete() || report.is_some();
     PasteResult {
         is_inconclusive: decidable::is_inconclusive(&result, may_lack_slots, &settings.limits),

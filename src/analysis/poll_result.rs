@@ -135,6 +135,7 @@ impl PollResult {
         if !self.is_stale(now) {
             return Arc::clone(self);
         }
+
         let mut stale = Self::clone(self);
         stale.impact = None;
         stale.alerts.clear();
@@ -143,6 +144,7 @@ impl PollResult {
         stale.former_alerts.clear();
         stale.is_unreachable_together = None;
         stale.redundancy.clear();
+
         for check_result in &mut stale.check_results {
             check_result.state = CheckState::Unknown("the last poll is too long ago".to_owned());
             check_result.since.clear();
@@ -170,6 +172,7 @@ pub fn parse_all_nodes_with_causes<'a>(
 ) -> Vec<Arc<NodeSnapshot>> {
     let previous = LazyCell::new(|| previous.map(ClusterView::snapshots_by_target).unwrap_or_default());
     let mut snapshots = Vec::with_capacity(nodes.len());
+
     for (replies, error_cause) in nodes {
         let is_complete = replies.error.is_some()
             || CommandId::KEPT_PARSED.iter().all(|command| replies.reply_to(*command).is_some());
@@ -228,33 +231,40 @@ pub fn analyze_snapshots(
     view.wall_clock = poll.wall_clock;
     view.own_pauses = poll.own_pauses;
     history.name_hosts(&mut view);
+
     let other_clusters = &poll.other_clusters;
     let AnalysisSettings { cluster, interval, limits, expect, overrides, .. } = settings;
     let view = Arc::new(view);
     let (previous, mut summary) = history.add_view(&view, *interval, limits);
     summary.separate_clusters = history.add_other_clusters(&view, other_clusters);
+
     let context = Context::new(&view, &previous, &summary, limits, expect, *interval, other_clusters)
         .with_overrides(overrides);
     let mut check_results = checks::evaluate_all(&context, overrides);
     add_host_names(&mut check_results, &view);
     history.add_last_findings(&mut check_results, &view);
+
     let lag_limits = checks::list_lag_limits(&context);
     let redundancy = count_survived_failures(&context);
     let impact = context.cluster_impact();
     let notes = checks::notes(&context);
     let uncovered = checks::find_uncovered_slots(&context);
     let has_majority = context.find_no_majority().is_none();
+
     checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
     history.sort_findings(&mut check_results, view.polled_at);
     history.add_changes(&mut check_results, &view);
+
     let failures = checks::measure_failures(&context);
     let is_resuming = history.is_resuming();
     let total_failures = checks::assume_total_outage(&context);
+
     let labels = settings.service.labels.clone();
     history.add_limits(&settings.limits, &settings.expect, view.polled_at);
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
     history.smooth_findings(&mut check_results, &alerts, &view);
     summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
+
     let (incidents, totals) = history.record_incidents(&PollFacts {
         view: &view,
         summary: &summary,
@@ -268,6 +278,7 @@ pub fn analyze_snapshots(
     });
     summary.service.observed = totals.observed;
     summary.service.unserved = totals.unserved;
+
     PollResult {
         cluster: cluster.clone(),
         interval: *interval,

@@ -48,6 +48,7 @@ impl CarriedFindings {
         reset: &BTreeSet<NodeId>,
     ) {
         self.remove_outdated(view, reset);
+
         // The other checks judge silent nodes themselves, by the replies of peers.
         for result in results.iter_mut().filter(|it| it.check.required_replies == RequiredReplies::AnyNode) {
             let missing = self.find_missing(result);
@@ -102,6 +103,7 @@ impl CarriedFindings {
                 {
                     members.extend(owners.get(shard).into_iter().flatten());
                 }
+
                 for member in members.into_iter().filter(|member| member.info().is_some()) {
                     self.reported.insert((result.check.code, member.id), view.polled_at);
                 }

@@ -52,6 +52,7 @@ impl FindingChanges {
         let now = view.polled_at;
         let nodes = rises.list().filter_map(|(id, rises)| Some((view.member(id)?, rises)));
         let by_shard = group_by(nodes, |(node, _)| &*node.shard);
+
         for CheckResult { check, state, .. } in results {
             let CheckState::Firing(findings) = state else { continue };
             for finding in findings {
@@ -69,6 +70,7 @@ impl FindingChanges {
                     }
                     observation.choose_changes(finding);
                 }
+
                 finding.changes.clone_from(&observation.changes);
                 if finding.lacks_cause
                     && let Some(first) = finding.changes.first()
@@ -77,6 +79,7 @@ impl FindingChanges {
                 }
             }
         }
+
         // A finding that returns within a minute is the same one.
         self.open.retain(|_, observation| now.duration_since(observation.last_seen) <= SAME_TIME);
     }
@@ -98,6 +101,7 @@ impl Observation {
         }
         self.last_seen = now;
         self.event_at = event_at;
+
         let is_recent = now.duration_since(self.opened_at) <= SAME_TIME;
         if !is_recent {
             self.highest.clear();
@@ -109,6 +113,7 @@ impl Observation {
         if rise.compared_since > self.opened_at {
             return;
         }
+
         let highest = self.highest.entry((rise.signal.clone(), Arc::clone(&node.label))).or_default();
         if highest.iter().all(|known| known.at != rise.at) {
             highest.push(rise.clone());
@@ -138,6 +143,7 @@ impl Observation {
                 lines.push((strongest.score(), to_change(node, rise)));
             }
         }
+
         lines.sort_by(|(one, _), (other, _)| other.total_cmp(one));
         if !lines.is_empty() {
             self.changes = lines.into_iter().take(MAX_CHANGES).map(|(_, change)| change).collect();

@@ -105,6 +105,7 @@ impl<'a> Description<'a> {
         if own.group.is_some() {
             return due.any(|alert| alert.check == self.cause.0.check.code);
         }
+
         let shard = own.subject.shard_in(view);
         let in_shard = due.filter(|alert| Some(&*alert.place.shard) == shard);
         let results =

@@ -88,6 +88,7 @@ impl FluctuatingFindings {
         let mut absent = std::mem::take(problems);
         let mut open = Vec::new();
         let mut unconfirmed = None;
+
         // Most findings have the same subject as before. Taking these first leaves few problems to compare with each finding.
         let keys = Vec::from_iter(findings.iter().map(|finding| finding.subject.key()));
         let same = Vec::from_iter(keys.iter().map(|key| absent.remove(key)));
@@ -100,12 +101,14 @@ impl FluctuatingFindings {
                 open.push(finding);
                 continue;
             };
+
             // A check can have a result in the first poll, but no rate.
             let may_be_old =
                 is_first_result || (fluctuation.is_rate() && self.polls <= FIRST_POLL_WITH_RATES);
             let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
             problem.add_poll(&finding, fluctuation, now);
             problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);
+
             if problem.is_confirmed || problem.may_be_old {
                 open.push(finding);
             } else {
@@ -113,6 +116,7 @@ impl FluctuatingFindings {
             }
             problems.insert(key, problem);
         }
+
         for (key, problem) in absent {
             if !problem.is_remembered(view) {
                 continue;
@@ -122,6 +126,7 @@ impl FluctuatingFindings {
             }
             problems.insert(key, Problem { streak: None, ..problem });
         }
+
         CheckState::from_findings(open).or_unknown(
             unconfirmed
                 .map(|subject| format!("further polls must show whether a problem of {subject} lasts")),

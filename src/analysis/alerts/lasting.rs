@@ -66,6 +66,7 @@ impl ProblemTimes {
                 self.spans.push((now, now));
             }
         }
+
         self.is_there = is_there;
         self.spans.retain(|(_, end)| now.duration_since(*end) <= window_of(hold));
     }

@@ -37,6 +37,7 @@ impl FindingTracker {
     pub(crate) fn update(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) -> Vec<Event> {
         let mut events = Vec::new();
         let mut previous = std::mem::take(&mut self.open);
+
         for result in &mut *check_results {
             let check = result.check.code;
             let severity = result.severity;
@@ -61,10 +62,12 @@ impl FindingTracker {
                 result.since.push(open.since);
             }
         }
+
         if self.polls_to_confirm > 0 {
             self.polls_to_confirm -= 1;
             self.open.append(&mut previous);
         }
+
         for ((code, _), closed) in previous {
             let Some(check) = find_check(&code).map(|check| check.code) else { continue };
             let OpenFinding { since, severity, subject } = closed;

@@ -102,10 +102,12 @@ impl ProblemTexts {
             cause,
             guard: description.find_guard(),
         };
+
         let known = self.0.get_mut(code).filter(|known| known.topic == topic);
         if let Some(known) = known.as_ref().filter(|it| now.duration_since(it.compared_at) < MIN_TIME) {
             return Arc::clone(&known.message);
         }
+
         let parts = if poll.causes.find_explanation(result, finding).is_none() || cause == code {
             let others = poll.causes.find_worst(result).map_or(0, |(_, others)| others);
             let (_, timeless) = description.write(false);
@@ -124,6 +126,7 @@ impl ProblemTexts {
                 &[Step { text: format!("Follow the steps of {cause}."), commands: Vec::new() }],
             )
         };
+
         let is_settled = result.severity != Severity::P1 && now.duration_since(since) >= NEW_FOR;
         if let Some(known) = known
             && is_settled
@@ -133,6 +136,7 @@ impl ProblemTexts {
             known.compared_at = now;
             return Arc::clone(&known.message);
         }
+
         let message = parts.to_message();
         self.0.insert(
             code,

@@ -53,6 +53,7 @@ impl AlertText {
         let (shown, parts) = description.write(is_told);
         let view = description.poll.view;
         let (result, finding) = description.problem;
+
         Self {
             alarm: Some(shown.to_message()),
             parts,
@@ -88,15 +89,18 @@ impl AlertText {
         self.has_returned |= self.end.is_some();
         self.end = None;
         self.end_since = None;
+
         if now.duration_since(self.renewed_at) < MIN_TIME {
             if description.find_guard().is_some_and(|guard| Some(guard) != self.guard) {
                 self.alarm = None;
             }
             return;
         }
+
         let (shown, parts) = description.write(self.is_told);
         self.guard = description.find_guard();
         self.renewed_at = now;
+
         let is_recent = result.severity != Severity::P1 && now.duration_since(self.written_at) < MAX_AGE;
         if !is_recent || self.alarm.is_none() || !self.parts.is_like(&parts) {
             self.alarm = Some(shown.to_message());

@@ -92,6 +92,7 @@ impl Parts {
         {
             text = format!("{FIRST_STEP}{}{MORE_STEPS}", shorten_step(first));
         }
+
         Self {
             headline,
             summary,
@@ -191,6 +192,7 @@ fn hide_step_marks(text: &str) -> String {
     let mut hidden = String::with_capacity(text.len());
     while let Some(word) = words.next() {
         hidden += word;
+
         let number = words.peek().and_then(|next| next.strip_suffix(':'));
         let is_numbered =
             word == NEXT_STEP.trim() && number.is_some_and(|it| it.bytes().all(|c| c.is_ascii_digit()));
@@ -227,6 +229,7 @@ fn shorten(summary: &str, limit: usize) -> String {
     if measure(summary) <= limit {
         return summary.to_owned();
     }
+
     let mut text = String::new();
     let mut length = CUT.len();
     for word in summary.split_inclusive(' ') {
@@ -236,6 +239,7 @@ fn shorten(summary: &str, limit: usize) -> String {
         }
         text += word;
     }
+
     match text.rsplit_once(SENTENCE_END) {
         Some((sentences, _)) => format!("{sentences}."),
         None => text + CUT,

@@ -29,10 +29,12 @@ pub(super) fn limit_texts(alerts: &mut [Alert]) {
     if alerts.iter().filter(|alert| alert.message.is_some()).count() <= MAX_TEXTS {
         return;
     }
+
     let mut due = DueShards::new();
     for alert in alerts.iter().filter(|alert| alert.is_due) {
         due.entry((alert.check, alert.severity)).or_default().insert(&alert.place.shard);
     }
+
     let mut order = Vec::new();
     let mut counts = BTreeMap::new();
     for (index, alert) in alerts.iter().enumerate().filter(|(_, alert)| alert.message.is_some()) {
@@ -49,6 +51,7 @@ pub(super) fn limit_texts(alerts: &mut [Alert]) {
             index,
         });
     }
+
     order.sort_unstable();
     for TextRank { index, .. } in order.into_iter().skip(MAX_TEXTS) {
         alerts[index].text = None;

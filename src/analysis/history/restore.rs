@@ -86,15 +86,18 @@ impl History {
             state = moved;
         }
         history.restore.clock_error = clock_error;
+
         let age = absence.max(clock_error);
         history.restore.unconfirmed_ids = Some(state.list_node_ids());
         let members = std::mem::take(&mut state.members);
+
         // Otherwise the old addresses may lead to a cluster that is no longer meant.
         let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
         if has_same_seeds && age <= MAX_AGE {
             history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));
             history.restore.is_view_stored = true;
         }
+
         history.restore.waiting = Some(Box::new(state));
         history
     }
@@ -120,6 +123,7 @@ impl History {
             return;
         }
         let Some(ids) = self.restore.unconfirmed_ids.take() else { return };
+
         let is_same = !view.is_other_cluster && is_same_cluster(ids.iter().copied(), view.ids());
         match self.restore.waiting.take() {
             Some(state) if is_same => {
@@ -139,6 +143,7 @@ impl History {
     fn resume(&mut self, state: SavedState, absence: Duration) {
         self.incidents.add_earlier(state.incidents);
         self.event_log = Arc::new(restore_events(state.events, state.added_events, &self.event_log));
+
         let age = absence.max(self.restore.clock_error);
         if age <= MAX_AGE {
             self.trackers = state.trackers;

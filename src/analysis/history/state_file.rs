@@ -145,10 +145,12 @@ impl SavedState {
         if version > VERSION {
             return Err(StateError::Newer(version));
         }
+
         let file: File<'_> = serde_json::from_slice(bytes)?;
         if file.crc32 != checksum(file.state) {
             return Err(StateError::Damaged("its checksum does not match".to_owned()));
         }
+
         let state: Self = serde_json::from_str(file.state.get())?;
         let shift = state.wall_clock_ahead.saturating_sub(wall_clock.micros_ahead());
         if shift == 0 {

@@ -85,6 +85,7 @@ pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
 pub(super) fn restore_events(stored: StoredEvents, added: AddedEvents, newer: &EventLog) -> EventLog {
     let stored = stored.0.into_iter().map(|(seen_at, event)| (seen_at, event.into_event()));
     let added = added.0.into_iter().map(|(seen_at, event)| (seen_at, event.into_event()));
+
     let mut log = EventLog::default();
     for (seen_at, event) in stored.merge_by(added, |one, other| one.0 <= other.0) {
         if let Some(event) = event {

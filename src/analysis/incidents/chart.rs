@@ -37,6 +37,7 @@ impl Chart {
                 self.points.chunks(2).map(|pair| pair.iter().copied().fold(None, find_higher)).collect();
             self.step *= 2;
         }
+
         let follows = at.duration_since(self.until) <= interval * MAX_POLL_INTERVALS;
         let index = self.find_index(at);
         let share = share.map(|share| share as f32);
@@ -45,6 +46,7 @@ impl Chart {
             self.points.resize(index, share_in_between);
             self.points.push(None);
         }
+
         self.points[index] = find_higher(self.points[index], share);
         self.until = at;
     }

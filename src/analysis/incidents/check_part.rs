@@ -85,6 +85,7 @@ impl CheckPart {
         if !poll.is_resuming {
             self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
         }
+
         let Some(first) = present.first() else {
             if self.open.is_empty() && self.is_listed {
                 self.is_listed = false;
@@ -93,6 +94,7 @@ impl CheckPart {
             }
             return lines;
         };
+
         self.severity = first.result.severity;
         self.seen.until = now;
 
@@ -105,6 +107,7 @@ impl CheckPart {
             lines.push((urgent.since, "finding_opened", text));
         }
         self.is_listed = true;
+
         if !self.is_alert_listed && present.iter().any(|urgent| has_due_alert(urgent, poll)) {
             self.is_alert_listed = true;
             lines.push((now, "alert_due", "The alert became due.".to_owned()));

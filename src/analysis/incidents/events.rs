@@ -48,6 +48,7 @@ impl Incident {
         let view = poll.view;
         let summary = poll.summary;
         let since = self.started_at.minus(LOOKBACK);
+
         let mut lost: u64 = 0;
         for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
             let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
@@ -60,10 +61,12 @@ impl Incident {
             lost = lost.saturating_add(flush.keys);
         }
         self.lost_keys = self.lost_keys.max(lost);
+
         let writes = summary.times.nodes.lost_writes.values().filter(|loss| loss.seen_at >= since);
         self.lost_writes =
             self.lost_writes.max(writes.map(|loss| loss.commands).fold(0, u64::saturating_add));
         self.had_split_brain |= summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();
+
         let is_every_shard_back =
             view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
         self.are_keys_compared = self.is_start_known && is_every_shard_back;

@@ -40,6 +40,7 @@ impl FollowUp {
         if let Some(caution) = step.commands.iter().find(|command| advice::is_caution(&command.comment)) {
             text += &format!(" ({})", shorten(&caution.comment));
         }
+
         let lines = step.commands.iter().filter(|command| !command.line.is_empty());
         let mut commands: Vec<Box<str>> =
             lines.map(|it| replace_control_characters(&it.line).into()).collect();
@@ -47,6 +48,7 @@ impl FollowUp {
             commands.clear();
             text += " Its commands are too long for this record: see the runbook.";
         }
+
         let check = urgent.result.check.code.into();
         let effect = marked.effect.clone();
         Self { check, since: urgent.since, at, text: text.into(), commands, effect, ..Self::default() }

@@ -84,6 +84,7 @@ impl FollowUps {
         let shown =
             own.iter().filter(|urgent| causes.find_explanation(urgent.result, urgent.finding).is_none());
         let shown = Vec::from_iter(shown.take(MAX_STEPS));
+
         let situations = Vec::from_iter(shown.iter().map(|it| [it.result.check.code, it.finding.situation]));
         let is_read = self
             .reading
@@ -94,6 +95,7 @@ impl FollowUps {
             self.reading = Some((now, situations));
             self.read_lists(&shown, &causes, poll);
         }
+
         self.follow_servers(poll.view);
     }
 
@@ -104,6 +106,7 @@ impl FollowUps {
         let mut offered = Vec::new();
         // The status page shows this poll until the next one.
         let min_age = MIN_TIME_SHOWN.saturating_sub(poll.interval);
+
         for urgent in shown {
             let list = causes.find_safe_steps(urgent.result, urgent.finding);
             let is_begun =
@@ -118,11 +121,13 @@ impl FollowUps {
                     lasting.push(step);
                 }
             }
+
             if urgent.result.check.steps.ends_split_brain && !lasting.is_empty() {
                 self.replace_preparations(urgent, &list, &lasting, view);
             }
             self.add_steps(&lasting);
         }
+
         for (step, losers) in Arc::make_mut(&mut self.preparations) {
             step.is_due = !losers.iter().any(|id| is_claimant(*id, view));
         }
@@ -168,6 +173,7 @@ impl FollowUps {
                 known.is_done = false;
                 continue;
             }
+
             let position =
                 steps.iter().position(|known| new[index..].iter().any(|later| later.includes(known)));
             steps.retain(|known| !step.includes(known));
@@ -184,12 +190,14 @@ impl FollowUps {
         if !view.has_reply() || !self.needs_polls(view.polled_at) {
             return;
         }
+
         let preparations = Arc::make_mut(&mut self.preparations);
         preparations
             .retain(|(_, losers)| !losers.is_empty() && losers.iter().all(|id| has_own_keys(*id, view)));
         for (step, _) in preparations.iter_mut() {
             step.is_done = step.effect.is_shown(view);
         }
+
         for step in Arc::make_mut(&mut self.steps).iter_mut().filter(|step| is_followed(step, view.polled_at))
         {
             let effect = &step.effect;
@@ -198,6 +206,7 @@ impl FollowUps {
             let is_held = effect.holders.iter().filter_map(|id| view.member(*id)).any(may_hold);
             let is_prepared =
                 preparations.iter().any(|(_, losers)| effect.nodes.iter().any(|id| losers.contains(id)));
+
             step.is_done = step.is_due
                 && if effect.holders.is_empty() { effect.is_shown(view) } else { !is_held && !is_prepared };
         }

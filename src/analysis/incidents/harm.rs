@@ -171,11 +171,13 @@ impl Harm {
     pub(super) fn add(&mut self, at: MonotonicTime, now: ClientFailures, interval: Duration) {
         self.add_peak(&now);
         self.add_counts(&now);
+
         let was_blind =
             self.unobserved.last().is_some_and(|blind| self.last_at().is_none_or(|last| last < blind.until));
         if was_blind {
             self.add_unobserved(at);
         }
+
         let longest = MAX_BRIDGED.max(interval * MAX_POLL_INTERVALS);
         let last = self.last.replace((at, now));
         let Some((last_at, before)) = last.filter(|(last_at, _)| at.duration_since(*last_at) <= longest)
@@ -188,6 +190,7 @@ impl Harm {
             }
             return;
         };
+
         let span = at.duration_since(last_at);
         let seconds = span.as_secs_f64();
         self.has_gaps |= span > interval * MAX_POLL_INTERVALS;
@@ -270,6 +273,7 @@ impl Harm {
             _ if now.failed.is_late && !now.is_ongoing() => middle.minus(interval),
             _ => middle,
         };
+
         let has_paused = at.duration_since(last_at) > interval * 2;
         if now.is_ongoing() {
             self.add_affected(Period { from, until: at });

@@ -171,6 +171,7 @@ impl Incident {
             unreachable: None,
             events_until: first.since.minus(TIME_BEFORE),
         };
+
         incident.harm.has_gaps = !is_start_known;
         incident.add_finding(first, poll);
         incident
@@ -205,6 +206,7 @@ impl Incident {
         {
             self.add_absence(absence);
         }
+
         for (code, part) in &mut self.parts {
             let present = Vec::from_iter(own.iter().filter(|urgent| urgent.result.check.code == &**code));
             for (at, kind, text) in part.follow(&present, poll) {
@@ -212,6 +214,7 @@ impl Incident {
                 let text = shorten(&text);
                 self.events.add(Entry { at, kind: kind.into(), check, text }, MAX_EVENTS);
             }
+
             let is_first = self
                 .first_alert
                 .as_ref()
@@ -223,6 +226,7 @@ impl Incident {
                 self.first_alert = Some(FirstAlert { at: now, check: code.clone(), severity: part.severity });
             }
         }
+
         self.rank = own.iter().map(|urgent| urgent.result.rank()).min();
         if !own.is_empty() {
             self.last_seen = now;
@@ -241,6 +245,7 @@ impl Incident {
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
         // Failures during a harmless finding are those of another problem, whose finding may follow.
         let is_current = self.is_current(now) && self.may_cause_failures(poll);
+
         for sample in &mut samples.0 {
             if sample.at <= self.chart.until {
                 continue;
@@ -252,6 +257,7 @@ impl Incident {
             }
             self.take_sample(sample, is_prompt || may_hurt, poll.interval);
         }
+
         if let Some(failures) = &poll.failures {
             self.harm.compare_load(now, failures);
         }
@@ -265,6 +271,7 @@ impl Incident {
         let is_after_quiet_time =
             sample.follows_quiet_time && sample.at.duration_since(before) > interval * MAX_POLL_INTERVALS;
         let own = sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
+
         let share = match own {
             _ if !is_own || is_after_quiet_time => {
                 self.harm.skip_to(sample.at);
@@ -319,6 +326,7 @@ impl Incident {
             self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
             return;
         }
+
         let Some((since, before)) = self.unreachable.take() else { return };
         let unseen_outage = outage.take_if(|it| it.was_blind);
         if let Some(outage) = unseen_outage
@@ -345,11 +353,13 @@ impl Incident {
         self.update_title(&own, poll);
         self.update_changes(&own);
         self.follow_ups.update(&own, poll);
+
         let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
         if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
             self.add_events(poll);
             self.count_lost_keys(poll);
         }
+
         let relapse = self.relapse_time(poll);
         self.parts.retain(|_, part| !part.open.is_empty() || now.duration_since(part.seen.until) <= relapse);
         self.is_final = self.parts.is_empty();

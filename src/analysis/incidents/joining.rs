@@ -47,6 +47,7 @@ impl Incident {
         if all.iter().any(|other| new.shares_group(other) && self.has_young(other, now)) {
             return Some(Relation::Group);
         }
+
         let parts = self
             .list_parts()
             .filter(|(_, part)| now.duration_since(part.seen.until) <= self.relapse_time(poll));
@@ -82,8 +83,10 @@ impl Incident {
         if part.open.is_empty() {
             self.parts.remove(check.code);
         }
+
         home.add_finding(urgent, poll);
         home.started_at = home.started_at.min(urgent.since);
+
         let text =
             format!("The finding goes on in the incident of {}.", poll.view.format_time(home.started_at));
         let at = poll.view.polled_at;
@@ -134,10 +137,12 @@ fn relate_by_cause(
     if own.is(check) && is_in_shard && !new.result.since.iter().any(|since| part.open.contains(since)) {
         return Some(Relation::Problem);
     }
+
     // An old finding keeps its incident open only for its own relapse.
     if !part.is_young(now) {
         return None;
     }
+
     let is_outage = |check: &Check, severity| check.follows_absences() || severity == Severity::P1;
     let are_outages = is_outage(own, new.result.severity) && is_outage(check, part.severity);
     let has_missing_node = check.causes.reports_failed_nodes || own.causes.reports_failed_nodes;
@@ -149,6 +154,7 @@ fn relate_by_cause(
     if is_linked && is_in_shard {
         return Some(Relation::Problem);
     }
+
     let is_alike =
         own.is(check) || (are_outages && (is_in_shard || has_missing_node || new.finding.group.is_some()));
     (is_alike && is_now(part.find_last_change(), poll)).then_some(Relation::Moment)
@@ -164,6 +170,7 @@ pub(super) fn gather_groups(
     let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
     // The record that counts the harm, or that people know, takes the findings of the others.
     open.sort_by_key(|incident| (!incident.harm.is_ongoing(), incident.first_alert.is_none()));
+
     for carrier in all.iter().filter(|urgent| urgent.finding.carries_group) {
         let group = Vec::from_iter(all.iter().filter(|urgent| carrier.shares_group(urgent)));
         let mut holders = open.iter_mut().filter(|it| group.iter().any(|urgent| it.has_young(urgent, now)));

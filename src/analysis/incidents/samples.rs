@@ -96,12 +96,14 @@ impl Samples {
             if self.0.range(neighbours).any(Sample::is_harmful) {
                 continue;
             }
+
             let is_quiet = self.0.remove(index).is_some_and(|sample| sample.failures.is_some());
             if let Some(next) = self.0.get_mut(index) {
                 next.follows_quiet_time = is_quiet;
             }
             older -= 1;
         }
+
         let expired = self.0.partition_point(|sample| now.duration_since(sample.at) > MAX_GAP_AGE + LOOKBACK);
         self.0.drain(..expired.max(older.saturating_sub(MAX_OLDER)));
     }

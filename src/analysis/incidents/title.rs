@@ -92,6 +92,7 @@ impl Incident {
         let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= worst) else {
             return;
         };
+
         let share = self.harm.last_share();
         let is_alert_due = self.parts.values().any(|part| part.is_alert_listed && part.severity == severity);
         let is_as_bad = share >= self.worst.share - SHARE_TOLERANCE;
@@ -101,6 +102,7 @@ impl Incident {
         if !is_worse {
             return;
         }
+
         let causes = Causes::new(poll.check_results, poll.view);
         let first = own.iter().min_by_key(|urgent| {
             let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();

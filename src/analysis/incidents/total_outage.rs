@@ -47,6 +47,7 @@ impl OutageProof {
         if view.count_reachable() > 0 {
             return known?.prove(poll, now.minus(elapsed));
         }
+
         if view.query_errors.iter().all(may_be_down) {
             let period = Period { from: now.minus(elapsed), until: now };
             let had_slots = poll.summary.had_slots;

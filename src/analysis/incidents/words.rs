@@ -69,6 +69,7 @@ impl Incident {
         } else {
             "No failed requests were seen.".to_owned()
         };
+
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
     }
 
@@ -104,6 +105,7 @@ impl Incident {
         let count_requests =
             |text: String| format!("{text} {}", choose_form(u8::from(text == "1"), "request", "requests"));
         let least = format_rounded_count(sum.least);
+
         match (sum.count(), sum.most()) {
             (Some(count), _) if sum.basis() == Basis::Measured => {
                 Some(count_requests(format_with_commas(count.round() as u64)))
@@ -138,6 +140,7 @@ impl Incident {
             ),
             (is_unobserved, "not_observed", "Requests may have failed while the exporter saw nothing."),
         ];
+
         let reasons = all.into_iter().filter(|(applies, ..)| *applies && sum.count().is_none());
         reasons.map(|(_, name, sentence)| (name, sentence)).collect()
     }
@@ -246,6 +249,7 @@ impl Incident {
             if is_partial { "at least " } else { "" },
             format_exact_duration(harm.affected_seconds)
         );
+
         match (harm.find_affected_clients(), harm.affected) {
             // The number would change in every poll.
             (_, Some(_)) if harm.is_ongoing() => {

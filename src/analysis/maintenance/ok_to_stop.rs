@@ -112,6 +112,7 @@ pub fn answer(
     let Some(result) = result.filter(|result| !result.view.members.is_empty()) else {
         return Ok(StopAnswer::cannot_tell("no node of the cluster has replied yet"));
     };
+
     let Selection { members, unknown } = select_nodes(&result.view, names);
     if !unknown.is_empty() {
         return Err(unknown);
@@ -153,6 +154,7 @@ impl<'a> StopSimulation<'a> {
         let stopped: BTreeSet<usize> = members.iter().copied().collect();
         let shards = self.shards.of_members(members);
         let mut answer = self.evaluate(&shards, &stopped);
+
         if answer.verdict() == Answer::No {
             let handovers = self.find_handovers(&shards, &stopped);
             let mut after = shards;
@@ -168,6 +170,7 @@ impl<'a> StopSimulation<'a> {
                 answer.risks.extend(self.find_weaknesses(members));
             }
         }
+
         answer.risks.extend(self.find_held_syncs(members));
         answer.risks.extend(self.find_other_own_addresses(members, &stopped));
         answer.nodes = stopped.iter().map(|index| Arc::clone(&self.member(*index).label)).collect();
@@ -250,12 +253,14 @@ impl<'a> StopSimulation<'a> {
         if answer.verdict() == Answer::CannotTell {
             return answer;
         }
+
         for shard in shards {
             self.evaluate_shard(shard, stopped, &mut answer);
         }
         self.evaluate_quorum(shards, stopped, &mut answer);
         self.evaluate_migrations(stopped, &mut answer);
         self.evaluate_last_copies(stopped, &mut answer);
+
         for member in stopped.iter().map(|index| self.member(*index)).filter(|member| member.role.is_none()) {
             answer.unknown.push(format!("the role of {member} is not known"));
         }

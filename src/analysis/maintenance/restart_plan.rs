@@ -57,6 +57,7 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
     if let Some(reason) = explain_missing_cluster(&result.view) {
         return RestartPlan { steps: Vec::new(), blocked: vec![StopAnswer::cannot_tell(reason)] };
     }
+
     let mut simulation = StopSimulation::new(result);
     let mut remaining: BTreeSet<usize> = members.iter().copied().collect();
     let mut plan = RestartPlan::default();
@@ -71,6 +72,7 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
             }
             continue;
         }
+
         let steps = plan.steps.len();
         for primary in &remaining {
             if let [handover] = &simulation.stop(&[*primary]).handovers[..] {
@@ -82,6 +84,7 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
             break;
         }
     }
+
     plan.blocked = remaining.iter().map(|member| simulation.stop(&[*member])).collect();
     plan
 }
@@ -107,6 +110,7 @@ fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>)
             group.push(*member);
         }
     }
+
     if simulation.stop(&group).verdict() != Answer::Yes {
         group.truncate(1);
     }
@@ -153,6 +157,7 @@ pub fn plan_restart_below(result: &PollResult, members: &[usize], version: &Serv
             }),
         }
     }
+
     let mut plan = plan_restart(result, &older);
     plan.blocked.extend(unknown);
     plan

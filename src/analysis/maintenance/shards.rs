@@ -42,6 +42,7 @@ impl Shards {
             by_member[index] = Some(shards.len());
             shards.push(ShardRoles { primary: index, replicas: Vec::new(), slots: member.slots.clone() });
         }
+
         // A replica of a replica cannot be promoted: it belongs to no shard.
         let shards_of_primaries = by_member.clone();
         for (index, member) in view.members.iter().enumerate().filter(|(_, member)| !member.is_primary()) {
@@ -51,6 +52,7 @@ impl Shards {
                 shards[shard].replicas.push(index);
             }
         }
+
         Self { shards, by_member }
     }
 

@@ -45,11 +45,13 @@ pub(super) fn note_addresses(nodes: &[PastedNode], report: Option<&Report>) -> O
     let checked = report.iter().flat_map(|report| &report.nodes).map(|node| &node.address);
     let announced = rows.filter_map(|row| row.address.as_ref()).chain(checked.clone().skip(1));
     let announced: BTreeSet<&Address> = announced.filter(|address| !address.host.is_empty()).collect();
+
     // A prompt can have any name of the local host, so only its IP address shows a distance.
     let prompts = nodes.iter().filter_map(|node| node.table()?.address.as_ref()).chain(checked.take(1));
     let prompts = prompts.filter(|address| find_scope(address) != Scope::Named);
     let widest = announced.iter().copied().chain(prompts).max_by_key(|address| find_scope(address))?;
     let narrowest = announced.iter().copied().map(find_scope).min()?;
+
     let (kind, effect) = match (narrowest, find_scope(widest)) {
         (Scope::SameHost, scope) if scope > Scope::SameHost => (
             "a loopback address",
@@ -61,6 +63,7 @@ pub(super) fn note_addresses(nodes: &[PastedNode], report: Option<&Report>) -> O
         ),
         _ => return None,
     };
+
     let narrow = announced.into_iter().filter(|address| find_scope(address) == narrowest).collect_vec();
     let summary = format!(
         "{} {kind}, although the cluster is also reached at {widest}. {effect} If there are such clients, set cluster-announce-ip on \

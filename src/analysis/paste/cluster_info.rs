@@ -17,11 +17,13 @@ pub(super) fn add_results(results: &mut [CheckResult], nodes: &[PastedNode]) {
     });
     let mut findings: Vec<_> = nodes.iter().filter_map(find_problem).collect();
     findings.retain(|(check, _)| !is_explained || !(check.is(&QUORUM_LOST) || check.is(&COMMANDS_REFUSED)));
+
     let is_healthy = findings.is_empty()
         && nodes.iter().any(|node| {
             node.cluster_field("cluster_state") == Some("ok")
                 && node.cluster_number("cluster_slots_ok") == Some(SLOT_COUNT.into())
         });
+
     for result in results.iter_mut().filter(|result| result.state.findings().is_empty()) {
         let own: Vec<_> = findings.extract_if(.., |(check, _)| check.is(result.check)).collect();
         if !own.is_empty()
@@ -44,6 +46,7 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     let unassigned = assigned.map_or(0, |assigned| u32::from(SLOT_COUNT).saturating_sub(assigned));
     let suspected = suspected.unwrap_or(0);
     let failed = failed.unwrap_or(0);
+
     let refusal = if state == Some("fail") { " It refuses commands (cluster_state:fail)." } else { "" };
     let mut details = refusal.to_owned();
     let (check, headline) = if assigned == Some(0) {
@@ -79,6 +82,7 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     } else {
         return None;
     };
+
     let mut finding = Finding::new(Subject::cluster(), headline)
         .with_details(details)
         .in_situation(situation::NO_SITUATION);

@@ -48,6 +48,7 @@ impl Completeness {
                     && node.cluster_number("cluster_slots_assigned") == Some(SLOT_COUNT.into())
             }),
         };
+
         let tables = nodes.iter().map(|node| (node, node.snapshot.cluster_nodes.as_ref().ok()));
         tables.map(|(node, reply)| Some(Self::from_table(node, &reply?.table, &others))).collect()
     }
@@ -72,6 +73,7 @@ impl Completeness {
             )),
             _ => judge_rows(node, table, others, assigned),
         };
+
         let has_all_slots = !has_overlap && (assigned == u32::from(SLOT_COUNT) || reported == Some(assigned));
         let rows = match (rows, node.table()) {
             (Certainty::Incomplete(why), Some(part)) => {
@@ -96,6 +98,7 @@ struct OtherReplies {
 fn judge_rows(node: &PastedNode, table: &NodeTable, others: &OtherReplies, assigned: u32) -> Certainty {
     let Some(part) = node.table() else { return Certainty::Unconfirmed };
     let count = part.entries().count();
+
     let why = match node.cluster_number("cluster_known_nodes") {
         _ if part.own_id().is_none() => "no line has the flag myself",
         Some(known) if known as usize > count => {

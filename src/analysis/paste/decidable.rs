@@ -53,6 +53,7 @@ pub(super) fn restrict(
             }
         }
     };
+
     if let CheckState::Firing(findings) = &mut state {
         // How many commands fail depends on a setting.
         for finding in findings {
@@ -73,6 +74,7 @@ pub(super) fn is_inconclusive(result: &PollResult, may_lack_slots: bool, limits:
     let has_sign = |it: &CheckResult| {
         (it.check.is(&SLOTS_UNCOVERED) && may_lack_slots) || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
     };
+
     let results = result.check_results.iter();
     results.clone().all(|it| is_unknown(&it)) || results.filter(is_unknown).any(has_sign)
 }
@@ -105,6 +107,7 @@ fn restrict_table(
     let view = &*result.view;
     let state = own.map_or(CheckState::Clear, |it| it.state.clone());
     let certainty = if reads == AllSlots { &completeness.slots } else { &completeness.rows };
+
     match reads {
         _ if check.is(&NODE_SUSPECTED) => find_suspected_nodes(view).or_unknown(describe_gap(certainty)),
         _ if check.is(&SLOTS_UNCOVERED) => restrict_uncovered_slots(state, view, certainty),
@@ -139,6 +142,7 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
 /// Slots of a failed owner are uncovered, whatever else is missing. The suspicion of single nodes is not enough.
 fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &Certainty) -> CheckState {
     let CheckState::Firing(findings) = state else { return add_doubt(state, certainty) };
+
     let mut failed = Vec::new();
     let mut unassigned = Vec::new();
     for finding in findings {
@@ -149,6 +153,7 @@ fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &C
             failed.push(finding);
         }
     }
+
     let unassigned = add_doubt(CheckState::from_findings(unassigned), certainty);
     if failed.is_empty() {
         return unassigned.or_unknown(Some("an owner is flagged as PFAIL, and may still serve its slots"));
@@ -169,6 +174,7 @@ fn find_suspected_nodes(view: &ClusterView) -> CheckState {
         if flags.is_empty() {
             continue;
         }
+
         let headline = format!(
             "Suspected {} {member}: {} no reply from it over the cluster bus.",
             member.role.map_or("node", |role| role.as_str()),

@@ -115,6 +115,7 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
         let starts: Vec<usize> = (0..words.len()).filter(|at| is_start_of_row(words, *at)).collect();
         let before = &words[..starts.first().copied().unwrap_or(words.len())];
         let is_line_number = !starts.is_empty() && matches!(before, [word] if word.parse::<u32>().is_ok());
+
         if !is_line_number && self.is_continued_by(before) {
             self.extend_row(number, before);
         } else {
@@ -127,6 +128,7 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
                 }
             }
         }
+
         for (index, start) in starts.iter().enumerate() {
             self.end_row();
             self.row.extend(find_id(words[*start]).map(str::to_owned));
@@ -141,6 +143,7 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
             return false;
         }
         let Some(first) = words.first() else { return false };
+
         if self.row.len() >= COLUMNS {
             return words.iter().all(|word| is_slots(word))
                 && !words.iter().all(|word| self.is_stray_number(word));
@@ -160,6 +163,7 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
         let slots = words[columns..].iter().take_while(|word| is_slots(word)).count();
         let (own, rest) = words.split_at(columns + slots);
         self.row.extend(own.iter().take(MAX_ROW_WORDS + 1 - self.row.len()).map(|word| (*word).to_owned()));
+
         let Some(next) = rest.first() else { return };
         self.end_row();
         for item in classify(rest) {
@@ -181,6 +185,7 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
         if let Some(address) = words.get_mut(1) {
             *address = add_port(address);
         }
+
         let row = words.join(" ");
         let is_valid = words.len() <= MAX_ROW_WORDS
             && words.get(COLUMNS - 1).is_some_and(|word| is_link_state(word))
@@ -198,6 +203,7 @@ fn classify(words: &[&str]) -> Vec<Item> {
     if words.windows(2).any(|pair| pair[0].ends_with("vars") && pair[1] == "currentEpoch") {
         return vec![Item::EndOfTable];
     }
+
     let statements = statements::find_statements(words);
     // An address can look like one field. An error of redis-cli can stand between the fields of a text without line ends.
     let has_only_errors = statements.iter().all(|it| matches!(it, Statement::Unreachable(_)));
@@ -209,6 +215,7 @@ fn classify(words: &[&str]) -> Vec<Item> {
     if !statements.is_empty() {
         return statements.into_iter().map(Item::Statement).collect();
     }
+
     let is_cut_id = words[0].len() >= 8
         && words[0].chars().all(|c| c.is_ascii_hexdigit())
         && words[0].parse::<u64>().is_err();

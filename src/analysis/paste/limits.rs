@@ -26,6 +26,7 @@ pub(super) fn describe_limits(
         1 => "This is one node's view, and that node may be cut off. A split brain shows only in the node tables of several nodes.",
         _ => "The node tables may be from different moments. If a failover happened between them, it looks like a split brain.",
     });
+
     if has_cluster_check {
         limits.push(
             "redis-cli --cluster check lists only the nodes that it has reached and that are not flagged as FAIL. It does not show \
@@ -44,17 +45,20 @@ pub(super) fn describe_limits(
     if completeness.rows == Certainty::Unconfirmed {
         limits.push("Lines of a node table may be cut off or filtered out. CLUSTER INFO from the same node shows whether it is complete.");
     }
+
     limits.push(if kinds.contains(&ReplyKind::Info) {
         "Memory, persistence and replication are judged only for nodes whose INFO is in the text."
     } else {
         "The text has no INFO, so nothing is known about memory, persistence, replication and keys."
     });
+
     let mut limits: Vec<String> = limits.into_iter().map(str::to_owned).collect();
     if let Certainty::Incomplete(why) = &completeness.rows {
         limits.push(format!(
             "The text is cut off or filtered, so nodes and slots that it lacks do not count as lost: {why}."
         ));
     }
+
     for open in result.view.open_migrations().into_iter().take(MAX_MIGRATIONS) {
         let [source, target] = [open.source, open.target].map(|id| {
             id.and_then(|id| result.view.member(id)).map_or("an unknown node", |member| &*member.label)

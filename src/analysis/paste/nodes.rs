@@ -85,6 +85,7 @@ pub(super) fn assign_to_nodes(parts: Vec<Part>, skipped: &mut Vec<Skipped>) -> V
             }
         }
     }
+
     let mut nodes = Vec::new();
     let mut unknown = 0;
     for (identity, parts) in identified {
@@ -99,6 +100,7 @@ pub(super) fn assign_to_nodes(parts: Vec<Part>, skipped: &mut Vec<Skipped>) -> V
             let host = if unknown == 1 { "HOST".to_owned() } else { format!("HOST{unknown}") };
             Address::new(&host, find_port(&parts).unwrap_or(DEFAULT_PORT))
         });
+
         let is_listed = matches!(identity, Identity::Id(_)) || find_table(&parts).is_some();
         let snapshot = snapshot::parse_parts(&parts, address, nodes.len());
         nodes.push(PastedNode { parts, snapshot, is_listed, is_known });
@@ -119,6 +121,7 @@ fn merge_groups(known: &mut Vec<Part>, mut later: Vec<Part>) -> Vec<Part> {
         let rows = new.entries().count();
         rows < old.entries().count() && (new.is_partial() || rows == 1)
     });
+
     let replaced = if is_selection {
         later.extract_if(.., |new| repeats_any(known, new)).collect()
     } else {
@@ -166,10 +169,12 @@ fn identify(group: &[Part], addresses: &BTreeMap<String, Address>) -> Option<Ide
     if let Some(table) = find_table(group) {
         return Some(Identity::Id(table.own_id()?.to_owned()));
     }
+
     let prompt = find_prompt(group);
     let is_remote = prompt.is_some_and(|prompt| !is_loopback(&prompt.host));
     let ports: BTreeSet<u16> = addresses.values().map(|address| address.port).collect();
     let port = if !is_remote && ports.len() > 1 { find_port(group) } else { None };
+
     let at_prompt = addresses.iter().filter(|(_, address)| Some(*address) == prompt).exactly_one().ok();
     let at_port = addresses.iter().filter(|(_, address)| Some(address.port) == port).exactly_one().ok();
     if let Some((id, _)) = at_prompt.or(at_port) {

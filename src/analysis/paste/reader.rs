@@ -41,6 +41,7 @@ impl Found {
             reports: std::mem::take(&mut self.reports),
             ..Reader::default()
         };
+
         find_items(&content, |number, item| {
             if matches!(item, Item::Row(_) | Item::Field(..) | Item::FieldInSentence(..) | Item::Statement(_))
             {
@@ -52,6 +53,7 @@ impl Found {
                 }
                 item => reader.add(number, item),
             }
+
             if self.check_limits(&reader).is_ok() {
                 ControlFlow::Continue(())
             } else {
@@ -60,6 +62,7 @@ impl Found {
         });
         self.check_limits(&reader)?;
         reader.end_text();
+
         if reader.parts.is_empty() && reader.reports.count == 0 {
             self.explanation = self.explanation.or_else(|| other_texts::explain(&content));
         }
@@ -125,6 +128,7 @@ impl Reader {
             self.end_report();
             self.is_last_report_open = false;
         }
+
         match item {
             Item::Statement(statement) => self.add_statement(number, statement),
             Item::Row(row) => self.add_row(number, row),
@@ -216,6 +220,7 @@ impl Reader {
         if !self.piece.as_ref().is_some_and(fits) {
             self.end_piece();
         }
+
         let piece = self.piece.get_or_insert_with(|| Part {
             kind,
             lines: Lines { text: Arc::clone(&self.text), first: number, last: number },

@@ -20,6 +20,7 @@ pub(super) fn add_result(
     let undecided = results
         .iter_mut()
         .find(|it| it.check.is(&TOO_FEW_PRIMARIES) && matches!(it.state, CheckState::Unknown(_)));
+
     if let Some((result, voters)) = undecided.zip(voters) {
         let finding = find_too_few_voters(voters, limits);
         result.state = CheckState::from_findings(finding.map(|it| it.in_situation(situation::NO_SITUATION)));

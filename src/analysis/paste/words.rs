@@ -45,11 +45,13 @@ pub(super) fn clean_line(line: &str) -> String {
             _ => clean.push(c),
         }
     }
+
     if clean.contains(['\\', '^', '<', '&']) {
         for (escape, meaning) in ESCAPES {
             clean = clean.replace(escape, meaning);
         }
     }
+
     if !clean.contains("**") {
         return clean;
     }

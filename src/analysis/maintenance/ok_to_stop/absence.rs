@@ -28,6 +28,7 @@ impl StopSimulation<'_> {
         if shard.slots.is_empty() {
             return;
         }
+
         let members = &self.context.view.members;
         let primary = &members[shard.primary];
         let (stopped_replicas, replicas): (Vec<usize>, Vec<usize>) =
@@ -40,6 +41,7 @@ impl StopSimulation<'_> {
                 Some(why) => blocked.push((&members[*replica], why)),
             }
         }
+
         if stopped.contains(&shard.primary) {
             answer.reasons.push(match candidates.first() {
                 Some(candidate) => self.failover_needed(shard, primary, candidate),
@@ -47,6 +49,7 @@ impl StopSimulation<'_> {
             });
             return;
         }
+
         let connected = replicas.iter().filter(|replica| self.is_connected(**replica)).count();
         answer.reasons.extend(self.writes_refused(primary, connected));
         if !stopped_replicas.is_empty() && requires_unknown_replicas(primary) {
@@ -54,11 +57,13 @@ impl StopSimulation<'_> {
                 "whether {primary} would accept writes: it has min-replicas-to-write, and does not report the value"
             ));
         }
+
         let mut promotions =
             stopped_replicas.iter().map(|replica| check_promotion(self.context.view, &members[*replica]));
         if !candidates.is_empty() || promotions.all(|promotion| matches!(promotion, Promotion::Blocked(_))) {
             return;
         }
+
         if self.restarted.contains(&shard.primary) {
             answer.risks.push(no_candidate_left(shard, primary));
         } else if self.context.view.is_flagged(primary) {
@@ -116,6 +121,7 @@ impl StopSimulation<'_> {
         let summary = format!(
             "Slots {slots} have no owner until {candidate} is promoted. That takes longer than cluster-node-timeout{shown}."
         );
+
         let lag = self
             .context
             .view
@@ -167,6 +173,7 @@ impl StopSimulation<'_> {
         if lost.is_empty() {
             return;
         }
+
         let stopped =
             view.members.iter().filter(|node| !node.slots.is_disjoint(&lost) && self.votes.contains(node.id));
         let left = self.votes.count() - stopped.count();
@@ -174,6 +181,7 @@ impl StopSimulation<'_> {
         if left == self.votes.count() || left >= quorum {
             return;
         }
+
         let all = view.voting_primaries().count();
         let summary = format!(
             "Quorum lost: {left} of {} would remain, and a failover needs the {} of {quorum}.",
@@ -193,6 +201,7 @@ impl StopSimulation<'_> {
         if primaries.clone().next().is_none() {
             return;
         }
+
         for migration in &self.context.history.migrations {
             let source = migration.source;
             let target = migration.target;
@@ -228,11 +237,13 @@ impl StopSimulation<'_> {
         if !is_working && !self.restarted.contains(&shard.primary) {
             return None;
         }
+
         // A plan may have changed the roles, so the replicas are those of the simulation.
         let running = shard.replicas.iter().copied().filter(|replica| !stopped.contains(replica));
         let ready = running.filter(|replica| self.can_take_over(*replica)).map(|replica| &members[replica]);
         let member = *rank_for_handover(ready, |replica| find_lag(&self.context, replica)).first()?;
         let replica = view.index_of(member.id)?;
+
         Some(Handover {
             from: Arc::clone(&primary.label),
             to: Arc::clone(&member.label),

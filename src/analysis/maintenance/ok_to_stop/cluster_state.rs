@@ -17,9 +17,11 @@ pub(super) fn evaluate(context: &Context<'_>, votes: &Votes) -> StopAnswer {
             "the voting primaries report different slot owners: ask again in a moment",
         );
     }
+
     let mut reasons = Vec::new();
     reasons.extend(uncovered_slots(context));
     reasons.extend(slot_conflict(context));
+
     let reachable = votes.count();
     let all = context.view.voting_primaries().count();
     if !votes.has_quorum() {
@@ -33,6 +35,7 @@ pub(super) fn evaluate(context: &Context<'_>, votes: &Votes) -> StopAnswer {
             .with_evidence("voting_primaries_working", EvidenceValue::Count(reachable as u64));
         reasons.push(Reason { code: "quorum_lost", content });
     }
+
     StopAnswer { reasons, ..StopAnswer::default() }
 }
 

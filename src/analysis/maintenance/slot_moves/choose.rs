@@ -54,6 +54,7 @@ pub(super) fn plan_batches(
         }
         Goal::Even(_) => None,
     };
+
     let mean = before.iter().map(|node| node.total().get(measure)).sum::<f64>() / before.len().max(1) as f64;
     if mean <= 0.0 {
         return Err(format!("no primary has any {}, so there is nothing to even out", measure.as_str()));
@@ -61,6 +62,7 @@ pub(super) fn plan_batches(
     if drained.is_some() && before.len() < 2 {
         return Err("there is no other primary that could take the slots".to_owned());
     }
+
     let is_source: Vec<bool> = before
         .iter()
         .enumerate()
@@ -78,6 +80,7 @@ pub(super) fn plan_batches(
         refused: None,
         is_limited: false,
     };
+
     let mut batches = Vec::new();
     if drained.is_some() || planner.is_uneven(mean) {
         while let Some(batch) = planner.next_batch(mean) {
@@ -87,6 +90,7 @@ pub(super) fn plan_batches(
             }
         }
     }
+
     let obstacle = planner.describe_obstacle(mean);
     let after = planner.nodes;
     Ok(MovePlan {
@@ -156,6 +160,7 @@ impl Planner<'_> {
             self.nodes.iter().map(|node| node.memory.batch_limit(self.limits)).collect();
         let mut batch: Vec<Move> = Vec::new();
         self.is_limited = false;
+
         // Slots cannot be divided: what one transfer has too little or too much is made up for by the next, which has the same
         // source or the same target.
         let mut carried = 0.0;
@@ -166,6 +171,7 @@ impl Planner<'_> {
             self.is_limited |= choice.refused.is_some();
             let is_rounding = choice.refused.is_none() && choice.left.abs() <= self.mean_of_slots();
             carried = if is_rounding { choice.left } else { 0.0 };
+
             if !choice.slots.is_empty() {
                 let slot_move = self.move_slots(&transfer, choice.slots);
                 limits[transfer.target] -= slot_move.load.bytes;
@@ -200,6 +206,7 @@ impl Planner<'_> {
     fn find_transfers(&self, mean: f64) -> Vec<Transfer> {
         let mut sources = self.find_amounts(true, mean);
         let mut targets = self.find_amounts(false, mean);
+
         let mut transfers = Vec::new();
         while let Some((source, surplus)) = sources.last_mut()
             && let Some((target, shortfall)) = targets.last_mut()
@@ -235,6 +242,7 @@ impl Planner<'_> {
                 amounts.push((index, level - self.load(index)));
             }
         }
+
         amounts.retain(|(_, amount)| *amount > 0.0);
         amounts.sort_by(|one, other| one.1.total_cmp(&other.1));
         merge_small_amounts(amounts, self.mean_of_slots().max(mean * TOLERANCE / 2.0))
@@ -245,6 +253,7 @@ impl Planner<'_> {
         let targets = (0..self.nodes.len()).filter(|index| !self.is_source[*index] && !self.is_full[*index]);
         let mut loads: Vec<f64> = targets.map(|index| self.load(index)).collect();
         loads.sort_by(f64::total_cmp);
+
         let mut sum = self.drained.map_or(0.0, |drained| self.load(drained));
         let mut level = 0.0;
         for (count, load) in (1..).zip(&loads) {
@@ -276,6 +285,7 @@ impl Planner<'_> {
                 }
             });
         }
+
         let mut left = transfer.amount;
         let mut bytes = 0.0;
         let mut slots = SlotSet::new();
@@ -291,6 +301,7 @@ impl Planner<'_> {
                 }
                 continue;
             }
+
             let fits = bytes + load.bytes <= max_bytes;
             // Taking it must bring both nodes closer to their share.
             let is_useful = left >= amount / 2.0 && left > 0.0 && transfer.staying != Some(*slot);
@@ -302,6 +313,7 @@ impl Planner<'_> {
                 bytes += load.bytes;
                 continue;
             }
+
             if is_useful {
                 refused = refused.or(Some((*slot, load.bytes)));
             }
@@ -309,6 +321,7 @@ impl Planner<'_> {
                 break;
             }
         }
+
         Choice { slots, left, refused }
     }
 
@@ -334,6 +347,7 @@ impl Planner<'_> {
         if is_reached {
             return None;
         }
+
         let full = (0..self.nodes.len()).filter(|index| self.is_full[*index] && !self.is_source[*index]);
         let full = full.map(|index| &*self.nodes[index].label).collect_vec();
         if !full.is_empty() {
@@ -348,6 +362,7 @@ impl Planner<'_> {
                 self.limits.migration_target_memory_ratio * 100.0
             ));
         }
+
         let slots = self
             .nodes
             .iter()
@@ -371,6 +386,7 @@ fn merge_small_amounts(mut nodes: Vec<(usize, f64)>, unit: f64) -> Vec<(usize, f
         nodes.insert(0, (node, unit.min(rest)));
         rest -= unit.min(rest);
     }
+
     if let Some((_, largest)) = nodes.last_mut() {
         *largest += rest;
     }

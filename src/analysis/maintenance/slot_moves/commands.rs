@@ -52,12 +52,14 @@ impl MoveCommand {
         let nodes = Vec::from_iter(plan.before.iter().map(|node| context.view.member(node.id)));
         let mut owned =
             Vec::from_iter(nodes.iter().map(|node| node.map_or_else(SlotSet::new, |it| it.slots.clone())));
+
         let mut batches = Vec::new();
         for batch in &plan.batches {
             let mut commands = Vec::new();
             for Move { source, target, slots, .. } in batch {
                 owned[*source] = owned[*source].difference(slots);
                 owned[*target] = owned[*target].union(slots);
+
                 let (Some(from), Some(to)) = (nodes[*source], nodes[*target]) else { continue };
                 commands.extend(self.write_move(context, from, to, slots));
                 commands.extend(write_proof(context, from, to, slots, &owned[*target]));
@@ -96,6 +98,7 @@ impl MoveCommand {
                 )];
             }
         };
+
         vec![
             format!("timeout 10 {}", format_redis_cli(context, node, &start)),
             write_wait(context, node, seconds, has_ended),

@@ -61,6 +61,7 @@ pub fn measure_nodes(
     if let Some(reason) = lack.or_else(|| context.find_no_majority()) {
         return Err(reason);
     }
+
     let uncovered = view.coverage.count_uncovered();
     let conflicting = &view.coverage.conflicting;
     if uncovered > 0 {
@@ -73,6 +74,7 @@ pub fn measure_nodes(
     if !context.history.migrations.is_empty() {
         return Err("slots are being moved already: wait until that is done".to_owned());
     }
+
     let primaries = view.members.iter().filter(|member| member.is_primary() && !member.is_failed);
     primaries.map(|member| measure_node(context, statistics, measure, member)).collect()
 }
@@ -87,6 +89,7 @@ fn measure_node(
     let snapshot = snapshot.ok_or_else(|| format!("{member} does not reply"))?;
     let memory = measure_memory(context, member)
         .ok_or_else(|| format!("{member} does not report its memory, so nothing can be planned"))?;
+
     let index = context.view.index_of(member.id).unwrap_or_default();
     let commands = context.history.requests.get(index).and_then(NodeRequests::load);
     if measure == Measure::Commands && commands.is_none() {
@@ -94,6 +97,7 @@ fn measure_node(
             "the commands per second of {member} are not known: the time between two polls must be at least 3 s"
         ));
     }
+
     let keys = keys_by_slot(member, snapshot, statistics);
     let keys_total = keys.values().sum::<f64>();
     let dataset = snapshot.dataset_memory().unwrap_or(0) as f64;
@@ -101,6 +105,7 @@ fn measure_node(
     let work = weigh_slots(snapshot, statistics, context.interval.as_secs_f64());
     let work_total: f64 = work.values().sum();
     let count = f64::from(member.slots.len().max(1));
+
     let mut slots = BTreeMap::new();
     for slot in member.slots.iter() {
         let keys = keys.get(&slot).copied().unwrap_or(0.0);
@@ -111,6 +116,7 @@ fn measure_node(
         let commands_per_second = commands.unwrap_or(0.0) * share_of_work;
         slots.insert(slot, Load { slots: 1.0, bytes, keys, commands_per_second });
     }
+
     level_quiet_slots(&mut slots, MIN_COMMANDS_OF_SLOT / context.interval.as_secs_f64());
     Ok(NodeLoad { id: member.id, label: member.label.clone(), slots, memory })
 }
@@ -141,6 +147,7 @@ pub(super) fn find_unmeasured(
         if bytes_by_slot(snapshot, statistics).is_empty() {
             unmeasured.push(Measure::Memory);
         }
+
         let work = work_by_slot(snapshot, statistics);
         // Commands without keys, such as PUBLISH, belong to no slot, and stay where they are.
         let has_only_other_commands =
@@ -150,6 +157,7 @@ pub(super) fn find_unmeasured(
             unmeasured.push(Measure::Commands);
         }
     }
+
     Measure::ALL.into_iter().filter(|measure| unmeasured.contains(measure)).collect()
 }
 
@@ -179,6 +187,7 @@ fn weigh_slots(snapshot: &NodeSnapshot, statistics: &SlotStatistics, seconds: f6
     if micros >= seconds * 1e6 * MIN_CPU_RATIO || work.values().any(|of_slot| *of_slot > micros / 2.0) {
         return work;
     }
+
     let first = statistics.first.get(&snapshot.target).into_iter().flatten();
     let before: BTreeMap<u16, u64> =
         first.filter_map(|stat| Some((stat.slot, stat.network_bytes?))).collect();
@@ -187,6 +196,7 @@ fn weigh_slots(snapshot: &NodeSnapshot, statistics: &SlotStatistics, seconds: f6
         let growth = before.get(&stat.slot).and_then(|before| measure_growth(stat.network_bytes?, *before));
         traffic.extend(growth.filter(|bytes| *bytes > 0).map(|bytes| (stat.slot, bytes as f64)));
     }
+
     if traffic.is_empty() { work } else { traffic }
 }
 
@@ -198,6 +208,7 @@ fn work_by_slot(snapshot: &NodeSnapshot, statistics: &SlotStatistics) -> BTreeMa
     for stat in readings.filter_map(|reading| reading.get(&snapshot.target)).flatten() {
         counters.entry(stat.slot).or_default().extend(stat.cpu_micros);
     }
+
     let mut work = BTreeMap::new();
     for (slot, counters) in counters {
         let growths = counters.windows(2).filter_map(|pair| measure_growth(pair[1], pair[0]));

@@ -31,6 +31,7 @@ fn cluster() -> impl Strategy<Value = Vec<NodeLoad>> {
     ];
     let shape =
         (prop::collection::vec(slot, usize::from(SLOTS)), prop::collection::vec(memory, 2..9), any::<bool>());
+
     shape.prop_map(|(slots, memory, has_new_node)| {
         let owners = memory.len() - usize::from(has_new_node);
         let mut owned = vec![BTreeMap::new(); memory.len()];
@@ -63,6 +64,7 @@ fn carry_out(plan: &MovePlan, any_slots: bool, limits: &Limits) -> Vec<NodeLoad>
                 nodes[slot_move.target].slots.insert(slot, load);
             }
         }
+
         for (index, received) in received.into_iter().enumerate() {
             if let FreeMemory::Bytes { free, below_limit } = before[index].memory {
                 assert!(received <= free * limits.migration_incoming_ratio + 1e-3, "{received} of {free}");
@@ -93,11 +95,13 @@ proptest! {
         let limits = Limits::default();
         let goal = measure.map_or(Goal::Drain(nodes[0].id), Goal::Even);
         let Ok(plan) = plan_batches(nodes, goal, any_slots, &limits) else { return Ok(()) };
+
         let reached = carry_out(&plan, any_slots, &limits);
         prop_assert_eq!(slots_of(&reached), slots_of(&plan.after));
         if let (Goal::Drain(_), None) = (goal, &plan.obstacle) {
             prop_assert!(reached[0].slots.is_empty());
         }
+
         // No slot moves twice.
         let moved: u32 = plan.batches.iter().flatten().map(|slot_move| slot_move.slots.len()).sum();
         let all = plan.batches.iter().flatten().fold(SlotSet::new(), |all, one| all.union(&one.slots));
@@ -114,9 +118,11 @@ proptest! {
         };
         let nodes: Vec<_> =
             (0..).zip(&sizes).map(|(number, size)| node(number, take(*size), FreeMemory::Evicts)).collect();
+
         let Ok(plan) = plan_batches(nodes, Goal::Even(Measure::Slots), any_slots, &Limits::default()) else {
             return Ok(());
         };
+
         prop_assert_eq!(&plan.obstacle, &None);
         let mean = sizes.iter().map(|size| f64::from(*size)).sum::<f64>() / sizes.len() as f64;
         let surplus: f64 = sizes.iter().map(|size| (f64::from(*size) - mean).max(0.0)).sum();

@@ -41,6 +41,7 @@ pub(in crate::paste) fn add_results(
             }
             _ => None,
         };
+
         if let Some(findings) = findings {
             let findings = findings.into_iter().map(|finding| finding.in_situation(situation::NO_SITUATION));
             result.state =
@@ -122,6 +123,7 @@ fn find_uncovered_slots(report: &Report) -> Decision {
     } else {
         " There is no owner, or the owner is flagged as FAIL."
     };
+
     let subject = Subject { slots: missing.clone(), ..Subject::cluster() };
     let finding =
         Finding::new(subject, headline).with_details(details).with_optional_evidence("slots", missing);
@@ -158,11 +160,13 @@ fn find_split_brain(report: &Report) -> Decision {
         shared = shared.union(&claimed.intersection(slots));
         claimed = claimed.union(slots);
     }
+
     if shared.is_empty() {
         let is_ruled_out =
             report.do_nodes_agree == Some(true) && report.unreachable.is_empty() && report.has_all_nodes();
         return if is_ruled_out { Some(Vec::new()) } else { None };
     }
+
     let claiming = list_owners(report).filter(|(_, slots)| !slots.is_disjoint(&shared));
     let claiming = claiming.map(|(node, _)| &node.address).collect_vec();
     let headline = format!("Split brain: several primaries claim {}.", format_count(shared.len(), "slot"));
@@ -213,12 +217,14 @@ fn find_open_slots(report: &Report) -> Decision {
         let own = states.clone().filter(|((is_importing, _), _)| *is_importing == wanted);
         EvidenceValue::map(own.map(|((_, address), slots)| (address, slots.clone())))
     });
+
     let slots = if open.is_empty() { String::new() } else { format!("Open slots: {open}. ") };
     let headline = "A slot migration has begun and has not ended.";
     let details = format!(
         "{slots}The migration has stalled, unless a resharding is running. Then a second run of redis-cli shows \
          other slots."
     );
+
     let subject = Subject {
         slots: open.non_empty(),
         ..Subject::nodes(states.map(|((_, address), _)| address).sorted().dedup())
@@ -236,6 +242,7 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
     if !report.has_all_nodes() {
         return None;
     }
+
     let has_replicas = report.nodes.iter().any(|node| !node.is_primary || node.replicas > 0);
     let wanted = wanted.unwrap_or(has_replicas.into());
     let mut findings = Vec::new();
@@ -245,6 +252,7 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
         if replicas >= wanted {
             continue;
         }
+
         let headline = format!(
             "redis-cli has found {} of primary {}, expected at least {wanted}.",
             format_count(replicas, "replica"),
@@ -255,6 +263,7 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
             finding.with_evidence("wanted", Count(wanted as u64)).with_evidence("slots", slots.clone()),
         );
     }
+
     // The nodes that were not reached may be all replicas of the cluster.
     (wanted > 0 || report.unreachable.is_empty()).then_some(findings)
 }

@@ -44,6 +44,7 @@ pub(super) fn find_fields(words: &[&str]) -> Option<Vec<Item>> {
     {
         return Some(vec![Item::Section(section)]);
     }
+
     let first = (0..words.len()).find(|at| find_item(words, *at).is_some())?;
     let (prefix, rest) = words.split_at(first);
     let mut items: Vec<Item> = (0..rest.len()).filter_map(|at| find_item(rest, at)).collect();
@@ -55,6 +56,7 @@ pub(super) fn find_fields(words: &[&str]) -> Option<Vec<Item>> {
             items = vec![Item::FieldInSentence(key.clone(), value.clone())];
         }
     }
+
     let origin = find_origin(prefix);
     if origin.is_none()
         && prefix.iter().any(|word| is_plain_word(word) && !word.starts_with("std") && word.len() > 1)
@@ -74,6 +76,7 @@ fn find_item(words: &[&str], at: usize) -> Option<Item> {
         }
         return find_section(next?).map(Item::Section);
     }
+
     let (key, value) = split_field(words[at])?;
     let value = match next.filter(|word| *word != "#" && split_field(word).is_none()) {
         // Client libraries print a space after the colon.
@@ -82,6 +85,7 @@ fn find_item(words: &[&str], at: usize) -> Option<Item> {
         Some(next) if key == "os" => format!("{value} {next}"),
         _ => value.to_owned(),
     };
+
     // A remark may follow without a space.
     let value = value.split(|c: char| c == '#' || c == '<' || !c.is_ascii()).next().unwrap_or_default();
     Some(Item::Field(key.to_owned(), value.trim_end_matches([',', '}', '"', '\'']).to_owned()))

@@ -69,6 +69,7 @@ pub(super) fn find_origin(words: &[&str]) -> Option<Origin> {
     if prompt.is_none() && !is_command && !is_heading(words) {
         return None;
     }
+
     let address = if prompt.is_some() {
         prompt.clone()
     } else if is_command {

@@ -70,6 +70,7 @@ pub(super) fn join_lines(text: &str, width: Option<usize>) -> impl Iterator<Item
             Some(width) if begins_with_row(first) => width,
             _ => return Some((number, joined)),
         };
+
         // Indentation and quotation marks stand before each line of the row.
         let margin = first.strip_suffix(first.trim_start_matches(['>', ' '])).unwrap_or_default();
         let mut length = first.chars().count();

@@ -22,6 +22,7 @@ pub(super) fn parse_parts(parts: &[Part], address: Address, number: usize) -> No
         (CommandId::ClusterInfo, write_fields(parts, ReplyKind::ClusterInfo)),
         (CommandId::ClusterNodes, table),
     ];
+
     let sent_at = MonotonicTime::default();
     let duration = Duration::ZERO;
     let mut replies = Replies::new(Target::Tcp(address), sent_at);
@@ -30,6 +31,7 @@ pub(super) fn parse_parts(parts: &[Part], address: Address, number: usize) -> No
         let reply = Arc::new(Reply::Bulk(text.into_bytes()));
         replies.command_replies.push(CommandReply { command, sent_at, duration, reply });
     }
+
     let snapshot = parse::parse_replies(&replies, &mut ParseCache::default());
     // A reply that was not pasted is no failure of the node.
     NodeSnapshot { query_result: Ok(()), error_cause: None, is_excerpt: true, ..snapshot }
@@ -47,6 +49,7 @@ pub(super) fn find_port(row: &str) -> Option<u16> {
 fn write_table(table: &Part, own: &Address, number: usize) -> String {
     let host = &own.host;
     let port = own.port;
+
     let mut rows = Vec::new();
     for (id, row) in table.entries() {
         let mut columns = row.split(' ').map(str::to_owned).collect_vec();
@@ -57,6 +60,7 @@ fn write_table(table: &Part, own: &Address, number: usize) -> String {
         }
         rows.push(columns.join(" "));
     }
+
     // The parser needs to know whose table it is. This row stands for that node, which may have another row, too.
     if table.own_id().is_none() {
         rows.push(format!(
@@ -72,6 +76,7 @@ fn write_fields(parts: &[Part], kind: ReplyKind) -> Option<String> {
     if fields.is_empty() {
         return None;
     }
+
     let mut lines = Vec::new();
     for (key, value) in &fields {
         lines.push(if key.starts_with('#') { (*key).to_owned() } else { format!("{key}:{value}") });
@@ -79,6 +84,7 @@ fn write_fields(parts: &[Part], kind: ReplyKind) -> Option<String> {
     if fields.contains_key("master_link_status") && !fields.contains_key("role") {
         lines.push("role:slave".to_owned());
     }
+
     // Servers before 5.0 lack this field, and people leave it out.
     let [resident, used] = ["used_memory_rss", "used_memory"].map(|key| fields.get(key)?.parse::<i64>().ok());
     if let (Some(resident), Some(used), None) = (resident, used, fields.get("mem_fragmentation_bytes")) {
@@ -88,5 +94,6 @@ fn write_fields(parts: &[Part], kind: ReplyKind) -> Option<String> {
     {
         lines.push(format!("mem_fragmentation_ratio:{:.2}", resident as f64 / used as f64));
     }
+
     Some(lines.join("\r\n") + "\r\n")
 }
