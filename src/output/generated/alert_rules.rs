@@ -44,6 +44,7 @@ const MAX_RULES_PER_GROUP: usize = 20;
 pub fn health_rules() -> String {
     let mut text = FILE_HEADER.to_owned();
     let mut anchors = BTreeSet::new();
+
     for severity in Severity::ALL {
         let checks = list_causes_first().iter().filter(|check| check.severity == severity).collect_vec();
         for (index, group) in checks.chunks(MAX_RULES_PER_GROUP).enumerate() {
@@ -51,12 +52,14 @@ pub fn health_rules() -> String {
             let interval = if severity == Severity::P1 { "    interval: 15s\n" } else { "" };
             let priority = severity.as_str().to_lowercase();
             text += &format!("  - name: redis-cluster-{priority}{part}\n{interval}    rules:\n");
+
             for check in group {
                 let annotations = format_annotations(check, &mut anchors);
                 text += &format_rule(check, &annotations);
             }
         }
     }
+
     text
 }
 
@@ -108,6 +111,7 @@ fn format_comment(check: &Check) -> String {
         [] => "`rediscluster_finding`. Only the status page has the values".to_owned(),
         names => names.iter().map(|name| format!("`rediscluster_{name}`")).join(", "),
     };
+
     let markdown = format!(
         "Condition: {}\n\nDefault limits: {}.\n\nHold: {}, unless `checks.{}.hold` is set.\n\nMetrics: {metrics}.",
         symptoms.map_or(check.summary, |(_, text)| text),

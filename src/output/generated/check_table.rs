@@ -77,15 +77,18 @@ pub fn write_check_tables(reference: &str, clusters: &[AnalysisSettings]) -> Str
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
     let mut text = String::new();
     let mut lines = reference.lines();
+
     while let Some(line) = lines.next() {
         text.extend([line, "\n"]);
         let Some(codes) = line.strip_prefix(TABLE_START) else { continue };
+
         text += "\n| Alert and runbook | Priority | Hold | Meaning | Thresholds |\n|---|---|---|---|---|\n";
         for check in codes.split(' ').filter_map(|code| CHECKS.iter().find(|check| check.code == code)) {
             text += &format!("| {} |\n", list_cells(check, &clusters).join(" | "));
         }
         text.extend(["\n", lines.find(|line| *line == TABLE_END).unwrap_or_default(), "\n"]);
     }
+
     text
 }
 
@@ -95,6 +98,7 @@ pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) 
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
     let unconfigured = AnalysisSettings::default();
     let defaults = ClusterValues::new(&unconfigured);
+
     let mut changes = String::new();
     for check in CHECKS {
         for key in ["priority", "hold"].iter().chain(check.limits) {
@@ -111,6 +115,7 @@ pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) 
             }
         }
     }
+
     let rest =
         if changes.is_empty() { "All are the defaults.\n" } else { "These differ from the defaults:\n\n" };
     format!("{text}\n## Your configuration\n\nThe tables above have the values in force. {rest}{changes}")

@@ -44,6 +44,7 @@ fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
     let mut placed = Vec::new();
     let mut id = 1;
     let mut y = 0;
+
     for Section { title, is_closed, panels } in sections {
         let mut row = json!({ "id": id, "type": "row", "title": title, "collapsed": is_closed, "panels": [],
             "gridPos": { "x": 0, "y": y, "w": GRID_WIDTH, "h": 1 } });
@@ -54,6 +55,7 @@ fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
 
         let (content, end) = place_panels(panels, scope, id + 1, y);
         id += 1 + panels.len();
+
         if *is_closed {
             row["panels"] = content.into();
             placed.push(row);
@@ -65,6 +67,7 @@ fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
             y = end;
         }
     }
+
     placed
 }
 
@@ -85,6 +88,7 @@ fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -
             y += line[0].height;
         }
     }
+
     (placed, y)
 }
 
@@ -112,6 +116,7 @@ fn format_json(value: &Value, new_line: &str) -> String {
         ),
         _ => return line,
     };
+
     items.sort_by_key(|item| !item.starts_with("\"title\":"));
     format!("{open}{inner}{}{new_line}{close}", items.join(&format!(",{inner}")))
 }

@@ -159,6 +159,7 @@ pub(super) fn list_templates() -> Vec<(&'static str, String)> {
 pub fn notification_templates() -> String {
     let mut file = FILE_HEADER.to_owned();
     let mut templates = list_templates();
+
     // Two services have no markup, and share their templates in the file.
     for (name, plain) in [("plain.text", format_text(&PLAIN)), ("plain.title", format_title(""))] {
         for (_, text) in &mut templates {
@@ -166,6 +167,7 @@ pub fn notification_templates() -> String {
         }
         templates.insert(0, (name, plain));
     }
+
     for (name, text) in templates {
         file += &format!("\n{{{{ define \"{PREFIX}{name}\" }}}}\n{text}\n{{{{- end }}}}\n");
     }

@@ -25,10 +25,12 @@ pub fn operator_config() -> anyhow::Result<String> {
     let mut route = example["route"].clone();
     // Other alerts of the namespace have priorities, too.
     route["matchers"] = json!([convert_matcher("alertname=~\"RedisCluster.+\"")]);
+
     let mut services = Map::new();
     for integration in &INTEGRATIONS {
         services.insert(integration.name.to_owned(), convert_integration(integration)?);
     }
+
     let file = json!({
         "route": route,
         "inhibitRules": example["inhibitRules"],

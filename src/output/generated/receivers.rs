@@ -104,6 +104,7 @@ impl Integration {
         let link = |annotation: &str| {
             format!("'{{{{ (index (or .Alerts.Firing .Alerts.Resolved) 0).Annotations.{annotation} }}}}'")
         };
+
         let fields = self
             .fields
             .lines()
@@ -202,6 +203,7 @@ impl Receivers {
             }
             fields += &integration
                 .format_fields(has_dashboard, |name| format!("'{{{{ template \"{PREFIX}{name}\" . }}}}'"));
+
             text +=
                 &format!("    {}:\n      - {}\n", integration.keys[0], fields.replace('\n', "\n        "));
         }
@@ -213,6 +215,7 @@ impl Receivers {
         let first = to.split(',').next();
         let from = self.email_from.as_deref().or(first).unwrap_or(to);
         let server = self.smtp_server.as_deref().unwrap_or("localhost:25");
+
         let mut fields = format!("to: {}\nfrom: {}\nsmarthost: {}\n", json!(to), json!(from), json!(server));
         if let Some(user) = &self.smtp_user {
             fields += &format!("auth_username: {}\n", json!(user));

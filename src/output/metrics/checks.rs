@@ -157,11 +157,13 @@ const MAX_FINDING_SERIES: usize = 200;
 fn emit_findings(result: &PollResult, emit: &mut EmitSample<'_>) -> usize {
     let mut emitted = BTreeSet::new();
     let mut dropped = 0;
+
     for check_result in &result.check_results {
         for finding in check_result.state.findings() {
             let subject = &finding.subject;
             let node = if let [node] = &subject.nodes[..] { node } else { "" };
             let shard = subject.shard_in(&result.view).unwrap_or_default();
+
             if emitted.contains(&(check_result.check.code, shard, node)) {
                 continue;
             }
@@ -169,6 +171,7 @@ fn emit_findings(result: &PollResult, emit: &mut EmitSample<'_>) -> usize {
                 dropped += 1;
                 continue;
             }
+
             emitted.insert((check_result.check.code, shard, node));
             let labels = [
                 ("check", check_result.check.code),
@@ -179,5 +182,6 @@ fn emit_findings(result: &PollResult, emit: &mut EmitSample<'_>) -> usize {
             emit(&labels, SampleValue::Uint(1));
         }
     }
+
     dropped
 }

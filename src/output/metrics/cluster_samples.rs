@@ -44,6 +44,7 @@ impl ClusterSamples {
         let result = result.with_stale_checks_unknown(now.monotonic);
         let cluster_labels = CommonLabels::from_cluster(&result.cluster);
         let is_stale = result.is_stale(now.monotonic);
+
         let members = if is_stale { &[][..] } else { &result.view.members };
         let members = members.iter().enumerate().filter(|(_, member)| member.owns_label);
         let nodes: Vec<_> =
@@ -63,6 +64,7 @@ impl ClusterSamples {
                 values[position] = Some(value);
             }
         }
+
         Self { result, now, is_stale, cluster_labels, nodes, node_values }
     }
 
@@ -81,6 +83,7 @@ impl ClusterSamples {
         {
             return;
         }
+
         let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
         match metric.source {
             SampleSource::Cluster(read) => {
@@ -185,6 +188,7 @@ fn list_readable_sources(sources: &[(usize, SampleSource)], layout: Option<&Info
             _ => {}
         }
     }
+
     readable
 }
 

@@ -122,6 +122,7 @@ impl Collector for RowCollector {
         for row in self.rows.clone() {
             let Row { metric, name, help } = &ROWS[row];
             let name = FamilyName::parse(name);
+
             // The HELP and TYPE lines are written before the first sample, and omitted if there is none.
             let mut unopened = Some(&mut encoder);
             let mut family = None;
@@ -134,6 +135,7 @@ impl Collector for RowCollector {
                             Err(error) => result = Err(error),
                         }
                     }
+
                     if let (Some(family), Ok(())) = (&mut family, result) {
                         result = encode_sample(family, metric.kind, labels, value);
                     }
@@ -141,6 +143,7 @@ impl Collector for RowCollector {
             }
             result?;
         }
+
         Ok(())
     }
 }

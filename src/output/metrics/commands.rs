@@ -59,6 +59,7 @@ fn emit_command_stats(
         return;
     }
     let Some(snapshot) = &member.snapshot else { return };
+
     for (command, counts) in snapshot.command_counts.iter().flat_map(|all| all.iter()) {
         let Some(number) = counts.get(field) else { continue };
         let number = if scale == 1.0 { number.into() } else { SampleValue::Float(number as f64 * scale) };

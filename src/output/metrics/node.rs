@@ -149,6 +149,7 @@ fn emit_node_info(_: &PollResult, member: &cluster_view::Member, emit: &mut Emit
     let Some(Ok(info)) = member.snapshot.as_ref().map(|snapshot| &snapshot.info) else { return };
     let [name, valkey, redis, zone] = ["server_name", "valkey_version", "redis_version", "availability_zone"]
         .map(|field| info.text(field).unwrap_or_default());
+
     // Valkey reports redis_version 7.2.4 for compatibility, and its real version as valkey_version.
     let (server, version) = match (valkey, redis) {
         ("", "") => ("", ""),
@@ -156,6 +157,7 @@ fn emit_node_info(_: &PollResult, member: &cluster_view::Member, emit: &mut Emit
         ("", redis) => (name, redis),
         (valkey, _) => ("valkey", valkey),
     };
+
     let id = member.id.digits();
     let labels = [
         ("node_id", std::str::from_utf8(&id).unwrap_or_default()),

@@ -22,6 +22,7 @@ pub(super) fn build_header(scope: Scope) -> Value {
         }
         Scope::Node => ("Node", "One node of a Redis or Valkey Cluster."),
     };
+
     json!({
         "id": null,
         "uid": format!("rediscluster-{}", scope.name()),
@@ -92,6 +93,7 @@ fn list_variables(scope: Scope) -> Vec<Value> {
         json!({ "name": "datasource", "type": "datasource", "label": "Data source", "current": {}, "query": "prometheus", "refresh": 1 }),
         allow_several(build_variable("job", "Job", "label_values(rediscluster_up, job)"), Some(".+")),
     ];
+
     let mut matchers = r#"job=~"$job""#.to_owned();
     let list_values = |name, label, matchers: &str| {
         build_variable(name, label, &format!("label_values(rediscluster_up{{{matchers}}}, {name})"))
@@ -103,6 +105,7 @@ fn list_variables(scope: Scope) -> Vec<Value> {
             matchers += &format!(r#", {name}=~"${name}""#);
         }
     }
+
     let cluster = list_values("redis_cluster", "Cluster", &matchers);
     variables.push(if scope == Scope::Fleet { allow_several(cluster, None) } else { cluster });
     if scope == Scope::Node {
@@ -112,12 +115,14 @@ fn list_variables(scope: Scope) -> Vec<Value> {
             &Scope::Cluster.expand("label_values(@node_up, redis_node)"),
         ));
     }
+
     variables.push(build_exporter_variable(scope));
     if scope == Scope::Cluster {
         variables
             .push(json!({ "name": "objective", "type": "textbox", "label": "Objective, %", "query": "99.9",
             "current": { "text": "99.9", "value": "99.9" } }));
     }
+
     variables.push(build_step_variable(scope));
     variables
 }

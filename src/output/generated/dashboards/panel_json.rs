@@ -18,6 +18,7 @@ pub(super) fn build_panel(panel: &Panel, scope: Scope) -> Value {
         Kind::Timeline => build_timeline(panel),
         Kind::Table => build_table(panel),
     };
+
     let links = panel.runbooks.iter().sorted().dedup().map(|code| {
         json!({ "title": format!("Runbook: {code}"), "targetBlank": true, "url": format!("${{exporter}}/runbooks/{code}") })
     });
@@ -31,6 +32,7 @@ pub(super) fn build_panel(panel: &Panel, scope: Scope) -> Value {
         .enumerate()
         .map(|(index, it)| build_target(index, it, panel.kind, scope))
         .collect();
+
     if panel.queries.iter().any(|query| query.text.contains(HALF_MINUTES)) {
         // The range of the subquery must not be shorter than its step.
         json["interval"] = "30s".into();
@@ -46,6 +48,7 @@ fn describe(panel: &Panel) -> String {
             keys.extend(style.limits);
         }
     }
+
     if keys.is_empty() {
         return panel.description.clone();
     }
@@ -67,6 +70,7 @@ fn build_target(index: usize, query: &Query, kind: Kind, scope: Scope) -> Value 
     let is_instant = matches!(kind, Kind::Tile | Kind::Table);
     let mut target = json!({ "refId": name_query(index), "datasource": refer_to_data_source(), "expr": scope.expand(&query.text),
         "instant": is_instant, "range": !is_instant });
+
     if kind == Kind::Table {
         target["format"] = "table".into();
     }
@@ -114,6 +118,7 @@ fn build_tile(panel: &Panel) -> Value {
         defaults["mappings"].as_array().into_iter().flatten().cloned().chain([unknown]).collect();
     defaults["color"] = json!({ "mode": "thresholds" });
     defaults["noValue"] = "unknown".into();
+
     let text_mode = match panel.queries.first() {
         Some(Query { look: Look::Legend, .. }) => "name",
         Some(query) if !query.legend.is_empty() => "value_and_name",
@@ -139,6 +144,7 @@ fn build_graph(panel: &Panel) -> Value {
     let mut defaults = panel.style.to_options(false);
     defaults["color"] = json!({ "mode": "palette-classic" });
     defaults["noValue"] = panel.if_empty.into();
+
     // Without a soft maximum, the axis of a graph of zeros goes up to 100.
     let soft_max = match defaults["unit"].as_str() {
         Some("s" | "percentunit") => 0.01,
@@ -147,6 +153,7 @@ fn build_graph(panel: &Panel) -> Value {
     };
     defaults["custom"] = json!({ "axisSoftMin": 0, "axisSoftMax": to_number(soft_max), "drawStyle": "line", "fillOpacity": 0, "lineWidth": 2,
         "pointSize": 3, "showPoints": "auto", "spanNulls": false });
+
     let worst = if panel.is_low_bad { "Min" } else { "Max" };
     json!({
         "type": "timeseries",
@@ -175,6 +182,7 @@ fn build_table(panel: &Panel) -> Value {
     let has_several = panel.queries.len() > 1;
     let name_values =
         |index| if has_several { format!("Value #{}", name_query(index)) } else { "Value".to_owned() };
+
     let mut organized = json!({ "excludeByName": { "Time": true, "position": true } });
     for index in 0..panel.queries.len() {
         organized["excludeByName"][name_values(index)] = true.into();
@@ -217,6 +225,7 @@ fn override_column(Column { title, width, style, source }: &Column) -> Value {
     if *width > 0 {
         options["custom.width"] = (*width).into();
     }
+
     if style.is_judged() || !style.limits.is_empty() {
         options["custom.cellOptions"] = json!({ "type": "color-background", "mode": "basic" });
     } else if style.is_prose {
@@ -227,5 +236,6 @@ fn override_column(Column { title, width, style, source }: &Column) -> Value {
     } else if matches!(source, ColumnSource::Label(_)) {
         options["custom.filterable"] = true.into();
     }
+
     build_override("byName", title, &options)
 }

@@ -34,6 +34,7 @@ impl Scope {
     pub(super) fn expand(self, query: &str) -> String {
         let mut parts = query.split('@');
         let mut text = parts.next().unwrap_or_default().to_owned();
+
         for part in parts {
             let name_length =
                 part.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(part.len());

@@ -141,6 +141,7 @@ impl Style {
             let default = json!(Limits::default())[key].as_f64().map(to_number);
             steps.push(json!({ "color": find_color(key), "value": default }));
         }
+
         let mut options = json!({ "unit": self.unit, "thresholds": { "mode": "absolute", "steps": steps } });
         if let Some(decimals) = self.decimals {
             options["decimals"] = decimals.into();
@@ -148,6 +149,7 @@ impl Style {
         if !self.states.is_empty() {
             options["mappings"] = map_states(self.states.iter().copied());
         }
+
         if !self.link.is_empty() {
             let is_dashboard = self.link.starts_with('/');
             let kept = if is_dashboard {

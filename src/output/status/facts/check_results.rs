@@ -26,6 +26,7 @@ pub(in crate::status) fn findings_by_severity(
 ) -> Vec<ReportedFinding<'_>> {
     let causes = Causes::new(&result.check_results, &result.view);
     let mut findings = Vec::new();
+
     for check_result in result.check_results.iter().sorted_by_cached_key(|it| it.position()) {
         for (index, finding) in check_result.state.findings().iter().enumerate() {
             let since = check_result.since.get(index).copied().unwrap_or(result.view.polled_at);
@@ -40,6 +41,7 @@ pub(in crate::status) fn findings_by_severity(
             findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
         }
     }
+
     findings
 }
 

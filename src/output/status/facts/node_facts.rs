@@ -52,6 +52,7 @@ impl<'a> NodeFacts<'a> {
         let snapshot = member.snapshot.as_deref();
         let info = snapshot.and_then(|snapshot| snapshot.info.as_ref().ok());
         let rates = result.history.counter_rates.get(index);
+
         Self {
             member,
             host_name: result.view.host_name(member),

@@ -20,6 +20,7 @@ pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator
         let keys = migration
             .keys_remaining
             .map_or_else(String::new, |keys| format!(", {} at the source", format_count(keys, "key")));
+
         let age = migration.started_at.map_or(0.0, |at| result.view.polled_at.seconds_since(at).max(0.0));
         let mechanism = migration.mechanism.as_str();
         let age = format_seconds(age);

@@ -31,12 +31,14 @@ pub(in crate::status) fn list_rows<'a>(
 ) -> Vec<ShardRow<'a>> {
     let series = &result.history.shard_series;
     let members = &result.view.members;
+
     let mut rows = Vec::new();
     for shard in shards {
         let owners = shard.members.iter().filter(|index| members[**index].owns_slots());
         let Some(index) = owners.max_by_key(|index| members[**index].config_epoch) else { continue };
         let load = if members[*index].is_up() { result.history.loads.get(*index) } else { None };
         let commands = load.and_then(|load| load.time_use.as_ref()).map_or(&[][..], |time| &time.commands);
+
         rows.push(ShardRow {
             shard,
             primary: &members[*index],

@@ -35,11 +35,13 @@ pub(in crate::status) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
             shard.slots = shard.slots.union(&member.slots);
         }
     }
+
     let mut shards: Vec<Shard> = by_name.into_values().collect();
     for (position, shard) in shards.iter_mut().enumerate() {
         shard.colour = position % SHARD_COLOURS;
         shard.members.sort_by_key(|index| !view.members[*index].is_primary());
     }
+
     shards.sort_by_cached_key(|shard| (shard.slots.iter().next().unwrap_or(SLOT_COUNT), shard.name.clone()));
     shards
 }

@@ -94,6 +94,7 @@ fn topology_to_json(result: &PollResult, now: Now) -> Json {
     let migrations = result.history.migrations.iter();
     let open: Vec<Json> =
         migrations.map(|open_migration| migration_to_json(view, open_migration, now)).collect();
+
     json!({
         "current_epoch": view.current_epoch,
         "voting_primaries": view.voting_primaries().count(),
@@ -129,6 +130,7 @@ fn node_to_json(facts: NodeFacts<'_>) -> Json {
     let link = link.map(|link| {
         json!({ "up": link.up, "down_seconds": link.down_seconds, "sync_in_progress": link.sync_in_progress })
     });
+
     json!({
         "node": &*member.label,
         "host_name": facts.host_name,
@@ -246,6 +248,7 @@ fn event_to_json(record: &LoggedEvent, log: &EventLog, now: Now) -> Json {
             json
         }
     };
+
     json["at"] = now.to_wall_time(record.seen_at).as_seconds().into();
     json["kind"] = record.event.kind().into();
     json

@@ -35,6 +35,7 @@ pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
         "not_applicable": reasons_to_json(not_applicable_checks(result)),
         "notes": result.notes.iter().map(note_to_json).collect::<Vec<_>>(),
     });
+
     // The macro would copy them.
     cluster["findings"] = findings;
     add_labels(&mut cluster, &result.labels);
@@ -74,6 +75,7 @@ fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
     let commands: Vec<&str> =
         steps.iter().flat_map(|it| list_commands(&it.step)).map(|it| &*it.line).collect();
     let steps: Vec<Json> = steps.iter().map(step_to_json).collect();
+
     json!({
         "check": check_result.check.code,
         "severity": check_result.severity.as_str(),
@@ -108,6 +110,7 @@ fn step_to_json(marked: &MarkedStep) -> Json {
     let MarkedStep { step, action, must_succeed, procedures, .. } = marked;
     let on_host = step.commands.iter().find(|command| command.line.is_empty());
     let nodes = action.iter().flat_map(|action| &action.nodes);
+
     json!({
         "text": advice::to_plain_text(&step.text),
         "commands": list_commands(step).map(|command| &*command.line).collect::<Vec<_>>(),

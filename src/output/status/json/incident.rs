@@ -13,6 +13,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     let harm = &incident.harm;
     let worst = &incident.worst;
     let time = |at| to_seconds(at, now);
+
     let time_basis = incident.find_basis_of_time();
     let requests_basis = incident.find_basis_of_requests();
     let is_time_known = time_basis != Basis::Unknown;
@@ -24,6 +25,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     // Without the duration of the failures, their number has no upper limit.
     let round_upper_limit =
         |most: Option<f64>| if is_time_known { most.map(|most| most.round() as u64) } else { None };
+
     let periods = |all: &[Period]| {
         Json::from_iter(all.iter().map(|it| json!({ "from": time(it.from), "until": time(it.until) })))
     };
@@ -33,6 +35,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     let follow_ups = incident.follow_ups.list_due().into_iter().map(|step| {
         json!({ "at": time(step.at), "check": step.check, "text": step.text, "shown_commands": step.commands, "done": step.is_done })
     });
+
     json!({
         "id": incident.id.to_string(),
         "severity": incident.severity.as_str(),

@@ -21,6 +21,7 @@ pub fn render_json(cluster: &str, plan: &MovePlan) -> Json {
             "commands": commands,
         })
     });
+
     let assumed = plan.assumed_goal();
     let doubt = find_doubt(plan);
     json!({

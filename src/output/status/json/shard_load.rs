@@ -15,6 +15,7 @@ pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String 
         Json::from(series.map(|series| status.now.to_wall_time(series.find_start(steps)).as_seconds()));
     let name = Json::from(status.name);
     let stale = status.is_stale();
+
     let mut text = format!(
         r#"{{"version":{version},"name":{name},"stale":{stale},"start":{start},"step_seconds":{STEP_SECONDS},"shards":["#
     );
@@ -42,6 +43,7 @@ fn row_to_json(row: &ShardRow<'_>) -> Json {
         "commands": commands.collect::<Json>(),
         "history": { "up": row.points.iter().map(|point| point.is_up()).collect::<Json>() },
     });
+
     for figure in Figure::ALL {
         let key = match figure {
             Figure::Requests => "requests_per_second",

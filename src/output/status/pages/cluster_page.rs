@@ -30,6 +30,7 @@ pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
             }
         },
     };
+
     let refresh = Some(status.refresh_seconds().unwrap_or(1.0));
     Page {
         title: &title,
@@ -48,6 +49,7 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let shards = group_by_shard(&result.view);
     let problems = causes.list_problems();
     let headline = Headline::new(result, &problems);
+
     html! {
         (render_verdict(status, result, &headline, problems.len()))
         (findings::render_section(&causes, &roots, &headline, result, &api, status.now))
@@ -75,6 +77,7 @@ fn render_verdict(
     let others = headline.count_others(problems);
     let verdict = status.verdict();
     let impact = if status.is_stale() { None } else { impact::format_impact(result) };
+
     html! {
         section.verdict.(verdict_class(verdict)) #verdict {
             h1 { (render_badge(verdict)) " " (render_name(status.name)) }
@@ -122,6 +125,7 @@ fn render_key_figures(result: &PollResult) -> Markup {
     let known = view.members.len().max(view.failed_seeds.len());
     let votes = view.count_reachable_voting_primaries();
     let quorum = view.quorum();
+
     let shards = view.count_shards();
     let migrating: u32 = result.history.migrations.iter().map(|migration| migration.slots.len().max(1)).sum();
     let partitions = match view.partitions.len() {
@@ -129,6 +133,7 @@ fn render_key_figures(result: &PollResult) -> Markup {
         1 => "none seen".to_owned(),
         groups => groups.to_string(),
     };
+
     html! {
         dl.facts {
             (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))

@@ -49,6 +49,7 @@ fn fold_events(
     for reshard in reshards.iter().rev().take(MAX_EVENTS) {
         lines.push((reshard.progressed_at, render_reshard(reshard)));
     }
+
     lines.sort_by_key(|(at, _)| Reverse(*at));
     lines.truncate(MAX_EVENTS);
     lines
@@ -70,6 +71,7 @@ pub(super) fn group_events<'a>(
             None => groups.push(vec![event]),
         }
     }
+
     groups.retain(|group| {
         !reshards.iter().any(|reshard| reshard.includes(group[0])) && !log.is_part_of_failover(group[0])
     });
@@ -86,6 +88,7 @@ fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
     if let (Event::SettingChanged(ours), Event::SettingChanged(theirs)) = (&one.event, &other.event) {
         return [&ours.setting, &ours.before, &ours.now] == [&theirs.setting, &theirs.before, &theirs.now];
     }
+
     let [ours, theirs] = [one, other].map(|record| match &record.event {
         Event::FindingOpened { check, .. } => Some((*check, None)),
         Event::FindingClosed { check, since, .. } => Some((*check, Some(*since))),
@@ -110,6 +113,7 @@ pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup 
         }
         event => event.to_phrase(log.find_cause_of_failover(records[0])),
     };
+
     html! {
         span {
             @for part in phrase.iter().flat_map(|phrase| &phrase.0) {

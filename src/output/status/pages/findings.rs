@@ -55,6 +55,7 @@ pub(super) fn render_section(
     let has_p1 = roots.iter().any(|root| root.check_result.severity == Severity::P1);
     let (folded, unfolded): (Vec<_>, Vec<_>) =
         roots.iter().partition(|root| has_p1 && root.check_result.severity == Severity::P3);
+
     html! {
         section #findings aria-labelledby="findings-title" {
             h2.hidden #findings-title { "Findings" }
@@ -113,12 +114,14 @@ impl Section<'_> {
         let check = check_result.check;
         let findings = check_result.state.findings();
         let oldest = check_result.since.iter().min().copied().unwrap_or(self.now.monotonic);
+
         let (own, explained) = self.causes.separate_consequences(check_result);
         let expanded = if own.is_empty() { explained.len() } else { own.len() }.min(EXPANDED_FINDINGS);
         let order = Vec::from_iter(own.iter().chain(&explained).copied().take(MAX_FINDINGS));
         let hidden = findings.len() - order.len();
         let is_described_above = findings[order[0]].carries_group
             || (self.headline.is_about(&findings[order[0]]) && format_impact(self.result).is_some());
+
         html! {
             div.title {
                 (render_badge(Verdict::Firing(check_result.severity)))
@@ -143,6 +146,7 @@ impl Section<'_> {
         let finding = &check_result.state.findings()[n];
         let since = check_result.since.get(n).copied().unwrap_or(self.now.monotonic);
         let has_others = check_result.state.findings().len() > 1 && !finding.carries_group;
+
         html! {
             div.subject {
                 @if has_others || !self.headline.is_about(finding) {
@@ -181,6 +185,7 @@ impl Section<'_> {
             let code = cause.check.code;
             return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
         }
+
         let steps = self.causes.find_safe_steps(check_result, finding);
         let id = format!("{}-{n}", check_result.check.code);
         let login = if has_commands(&steps) { self.result.view.operator.describe_login() } else { None };
@@ -195,6 +200,7 @@ impl Section<'_> {
                 }
             }
         };
+
         let mut with_steps = findings[..n]
             .iter()
             .filter(|before| self.causes.find_replacement(check_result, before).is_none());

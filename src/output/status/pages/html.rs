@@ -151,6 +151,7 @@ pub(super) fn render_tick() -> Markup {
 pub(super) fn render_command(line: &str) -> Markup {
     let length = line.chars().count();
     let line = replace_control_characters(line);
+
     html! {
         @if length > MAX_COMMAND_LENGTH {
             p.quiet { "Command of " (length) " characters: too long to show, see the JSON API." }

@@ -64,6 +64,7 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
     let clock = status.now.wall_clock;
     let verdict = Verdict::Firing(incident.severity);
     let markdown = render_incident_markdown(status, incident);
+
     let content = html! {
         section.verdict.(verdict_class(verdict)) #verdict {
             h1 { (render_badge(verdict)) " Incident in " (render_name(status.name)) }
@@ -102,6 +103,7 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
             pre.markdown tabindex="0" { (markdown) }
         }
     };
+
     let (date, time) = clock.to_wall_time(incident.started_at).to_date_and_time();
     let title = format!("Incident {date} {time} · {}", status.name);
     let refresh_seconds = if incident.ended_at.is_none() { status.refresh_seconds() } else { None };

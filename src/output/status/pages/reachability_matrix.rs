@@ -29,6 +29,7 @@ pub(super) fn render_section(view: &ClusterView) -> Markup {
     let columns = group_columns(view, &groups, &order);
     let rows = group_rows(view, &groups, &order);
     let maps = distinct_slot_maps(view);
+
     html! {
         section #views aria-labelledby="views-title" {
             h2 #views-title { "Reachability between nodes" }
@@ -64,6 +65,7 @@ fn render_summary(view: &ClusterView, slot_maps: usize) -> Markup {
     let without_table = view.members.iter().filter(|member| member.cluster_nodes().is_none()).count();
     let flagged = view.members.iter().any(|member| member.flagged_by > 0);
     let oldest = view.max_table_age();
+
     html! {
         p.bad[view.partitions.len() > 1] {
             @match view.partitions.len() {
@@ -109,6 +111,7 @@ fn order_members(view: &ClusterView) -> Vec<usize> {
     for index in &order {
         placed[*index] = true;
     }
+
     order.extend((0..view.members.len()).filter(|index| !placed[*index]));
     order
 }

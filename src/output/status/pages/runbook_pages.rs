@@ -34,6 +34,7 @@ pub fn write_runbook_for_clusters(check: &Check, clusters: &[ClusterStatus<'_>])
         let name = escape_markdown(cluster.name);
         let link = format!("[{name}](/clusters/{})", utf8_percent_encode(cluster.name, NON_ALPHANUMERIC));
         let mut add = |note: String| notes.entry(note).or_default().push(link.clone());
+
         let Some(result) = poll.check_results.iter().find(|result| result.check.is(check)) else {
             add("Disabled for".to_owned());
             continue;
@@ -49,6 +50,7 @@ pub fn write_runbook_for_clusters(check: &Check, clusters: &[ClusterStatus<'_>])
             add("**A finding is open.** See the steps for".to_owned());
         }
     }
+
     let notes = notes.iter().map(|(note, links)| format!("\n{note} {}.\n", join_first(links, 10))).join("");
     write_runbook(check).replacen("\n## ", &format!("{notes}\n## "), 1)
 }
@@ -111,6 +113,7 @@ fn render_markdown(markdown: &str) -> String {
         Event::Html(text) | Event::InlineHtml(text) => Some(Event::Text(text)),
         other => Some(other),
     });
+
     let mut html = String::with_capacity(markdown.len() * 2);
     pulldown_cmark::html::push_html(&mut html, events);
     html
@@ -182,6 +185,7 @@ mod tests {
         // The steps of a finding have the links of their templates.
         let sources =
             CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).map(render_markdown).join("");
+
         let mut sections = 0;
         for link in sources.split("href=\"/runbooks/").skip(1) {
             let Some((page, anchor)) = link.split('"').next().unwrap().split_once('#') else { continue };

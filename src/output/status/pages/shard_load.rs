@@ -43,12 +43,14 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
     if rows.is_empty() {
         return html! {};
     }
+
     let severities = find_severities(result);
     let find_severity = |row: &ShardRow<'_>| severities.get(&*row.shard.name).copied();
     let is_large = rows.len() > MAX_PLAIN_ROWS;
     if is_large {
         rows.sort_by_cached_key(|row| (find_severity(row).unwrap_or(Severity::P3), rank(row)));
     }
+
     let table = Table { scales: find_scales(&rows), marks: Marks::new(result, shards, steps) };
     let (unfolded, folded) = rows.split_at(if is_large { UNFOLDED_ROWS } else { rows.len() });
     html! {
@@ -82,6 +84,7 @@ fn rank(row: &ShardRow<'_>) -> impl Ord + use<> {
     let failed_peak = peak(Figure::Failed);
     let failed = if failed_peak >= NOTABLE_FAILED_RATIO { failed_peak } else { 0.0 };
     let fails_now = row.latest.get(Figure::Failed).is_some_and(|ratio| ratio >= NOTABLE_FAILED_RATIO);
+
     let tenths = |ratio: f64| (ratio * 10.0).round() as u64;
     std::cmp::Reverse((fails_now, tenths(peak(Figure::Busy).max(failed)), peak(Figure::Requests) as u64))
 }
@@ -133,6 +136,7 @@ impl Table<'_> {
         let chart = Chart::new(&row.points, if is_folded { FOLDED_RESOLUTION } else { 1 });
         let lines = self.marks.render_lines(&row.shard.name);
         let letters = (!is_folded).then(|| self.marks.render_letters(&row.shard.name));
+
         html! {
             tr {
                 th scope="row" {

@@ -36,10 +36,12 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     let severities = find_severities(result);
     let mut shards: Vec<&Shard> = shards.iter().collect();
     shards.sort_by_key(|shard| severities.get(&*shard.name).copied().unwrap_or(Severity::P3));
+
     let broken = shards.iter().filter(|shard| severities.contains_key(&*shard.name)).count();
     let is_small = result.view.members.len() <= MAX_UNFOLDED_NODES;
     let (unfolded, folded) =
         shards.split_at(if is_small { shards.len() } else { broken.min(MAX_UNFOLDED_SHARDS) });
+
     html! {
         section #shards aria-labelledby="shards-title" {
             h2 #shards-title { "Shards and nodes" }
@@ -64,6 +66,7 @@ pub(super) fn find_severities(result: &PollResult) -> BTreeMap<&str, Severity> {
     let silent = result.view.members.iter().filter(|member| !member.is_up());
     let mut severities: BTreeMap<&str, Severity> =
         silent.map(|member| (&*member.shard, Severity::P2)).collect();
+
     for check_result in result.check_results.iter().filter(|it| it.severity != Severity::P3) {
         for finding in check_result.state.findings() {
             let members = finding.subject.nodes.iter().filter_map(|label| result.view.member_by_label(label));
@@ -150,6 +153,7 @@ fn render_node(facts: &NodeFacts<'_>, codes: Option<&Vec<&'static str>>, stop: &
         Some(codes) if member.owns_label => codes.as_slice(),
         _ => &[],
     };
+
     html! {
         tr {
             th scope="row" {

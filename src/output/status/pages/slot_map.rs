@@ -151,6 +151,7 @@ fn find_highlights(result: &PollResult) -> BTreeMap<Highlight, SlotSet> {
     for (slots, claimants) in find_conflicts(view) {
         add_slots(&mut marks, Highlight::Conflict(format!("claimed by {}", claimants.join(" and "))), &slots);
     }
+
     for (reason, slots) in result.uncovered.iter().flatten() {
         let reason = reason.replace('_', " ");
         let mut rest = slots.clone();
@@ -186,6 +187,7 @@ fn find_conflicts(view: &ClusterView) -> Vec<(SlotSet, Vec<&str>)> {
     if view.coverage.conflicting.is_empty() {
         return Vec::new();
     }
+
     let mut sets: Vec<(SlotSet, Vec<&str>)> = vec![(view.coverage.conflicting.clone(), Vec::new())];
     for member in &view.members {
         let Some(claim) = member.claimed_slots() else { continue };

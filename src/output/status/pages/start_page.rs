@@ -44,6 +44,7 @@ pub fn render_filtered_start_page(
     let mut rows: Vec<_> = selected.map(|(status, labels)| (status.verdict(), status, *labels)).collect();
     // A stable sort: clusters with the same verdict keep the order of the configuration.
     rows.sort_by_key(|(verdict, status, _)| Reverse((verdict.rank(), status.is_stale())));
+
     let worst = worst_verdict(rows.iter().map(|(verdict, ..)| *verdict));
     let unhealthy = rows.iter().filter(|(verdict, ..)| *verdict != Verdict::Ok).count();
     let refresh = clusters
@@ -51,6 +52,7 @@ pub fn render_filtered_start_page(
         .filter_map(|(status, _)| status.refresh_seconds())
         .reduce(f64::min)
         .unwrap_or(DEFAULT_REFRESH_SECONDS);
+
     let content = html! {
         section.verdict.(verdict_class(worst)) #verdict {
             h1 {
@@ -80,6 +82,7 @@ pub fn render_filtered_start_page(
             p { code { "POST /-/reload" } " reloads the configuration." }
         }
     };
+
     let title = format!("{} · {unhealthy} of {}", worst.as_str(), format_count(rows.len(), "cluster"));
     Page { title: &title, verdict: Some(worst), breadcrumb: None, refresh_seconds: Some(refresh), content }
         .render()

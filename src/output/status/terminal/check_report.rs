@@ -89,12 +89,14 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     if let Some(reshard) = open_migrations::format_running_reshard(result) {
         writeln!(out, "\n{}", options.paint(BOLD, &reshard))?;
     }
+
     write_all_findings(out, result, options)?;
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
     for note in &result.notes {
         write_note(out, note, view)?;
     }
+
     if view.has_reply() {
         write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
     } else {
@@ -122,6 +124,7 @@ pub(super) fn write_all_findings(
     if has_commands && let Some(login) = result.view.operator.describe_login() {
         writeln!(out, "\n{login}")?;
     }
+
     groups.iter().try_for_each(|group| write_findings(out, group, result, options))
 }
 
@@ -141,6 +144,7 @@ pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> s
     writeln!(out, "\nnote: {code}")?;
     write_line(out, &format!("  {}", content.summary))?;
     write_evidence(out, content)?;
+
     for command in shell_commands.iter().take(MAX_NOTE_COMMANDS) {
         write_line(out, &format!("  $ {}", view.operator.adapt_line(command)))?;
     }
@@ -155,6 +159,7 @@ fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
     let mut findings = findings_by_severity(result, Reader::Person);
     findings.retain(|reported| reported.finding.group.is_none() || reported.cause.is_none());
     findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
+
     let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
         let ReportedFinding { check_result, finding, cause, .. } = reported;
         let (mut words, node) = split_off_node(finding, &result.view);
@@ -193,6 +198,7 @@ fn write_findings(
     };
     let title = options.paint(style_of(Verdict::Firing(severity)), &format!("{} {code}", severity.as_str()));
     writeln!(out, "\n{title}{duration}")?;
+
     let summaries = group.iter().map(|reported| {
         let (words, node) = split_off_node(reported.finding, &result.view);
         (words, (reported.finding, node))
@@ -212,6 +218,7 @@ fn write_findings(
     if let Some(impact) = impact::find_own_impact(result, finding) {
         write_line(out, &format!("  {impact}."))?;
     }
+
     match cause {
         Some(cause) => writeln!(out, "  First follow the steps of {cause}.")?,
         None => write_steps(out, steps, 1.., options)?,
@@ -229,6 +236,7 @@ fn write_findings(
     if group.iter().any(|other| other.steps != *steps) {
         writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
     }
+
     if finding.carries_group {
         write_parts(out, finding, result)?;
     }
@@ -236,6 +244,7 @@ fn write_findings(
         writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
         write_evidence(out, finding)?;
     }
+
     if result.view.is_pasted {
         // No exporter may be running that serves the runbook.
         writeln!(out, "  runbook: docs/runbooks/{code}.md")
@@ -259,6 +268,7 @@ fn write_parts(out: &mut String, carrier: &Finding, result: &PollResult) -> std:
                 .map_or_else(|| format!("{:.14}", part.subject.to_string()), ToString::to_string)
         });
         let places = join_first(places.dedup(), MAX_NODES);
+
         if !places.is_empty() {
             write_line(out, &format!("  also {} {}: {places}", severity.as_str(), check.code))?;
         }
@@ -296,6 +306,7 @@ fn write_steps(
 pub(super) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::Result {
     let evidence: Vec<_> = list_shown_evidence(finding).collect();
     let width = evidence.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+
     for (name, value) in evidence {
         match value {
             EvidenceValue::Map(values) if values.len() > 1 => {

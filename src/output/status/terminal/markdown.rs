@@ -15,6 +15,7 @@ pub fn render_plain_text(markdown: &str, width: usize) -> String {
     let mut head = Vec::new();
     let mut cells = Vec::new();
     let mut bullet = "";
+
     for event in Parser::new_ext(markdown, Options::ENABLE_TABLES) {
         match event {
             Event::Text(part) => text += &part,
@@ -45,6 +46,7 @@ pub fn render_plain_text(markdown: &str, width: usize) -> String {
             _ => {}
         }
     }
+
     out.trim_end().replace(FIXED_SPACE, " ") + "\n"
 }
 
@@ -59,6 +61,7 @@ fn render_row(head: &[String], cells: &[String], width: usize) -> String {
             long += &wrap(&format!("{name}: {cell}"), "    ", width);
         }
     }
+
     let title = cells.first().map(|cell| cell.replace('\n', ", ")).unwrap_or_default();
     format!("{}{}{long}\n", wrap(&title, "", width), wrap(&short.join(", "), "    ", width))
 }

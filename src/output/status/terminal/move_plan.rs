@@ -30,6 +30,7 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
         write!(out, ", not measured per slot: this plan {assumption}.\n{}", measure.how_to_measure())?;
     }
     writeln!(out, "\n")?;
+
     write_table(out, plan)?;
     if !plan.batches.is_empty() && !plan.unmeasured.is_empty() {
         writeln!(
@@ -37,6 +38,7 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
             "  {UNKNOWN} stands for a load that is not measured per slot (see `cluster-slot-stats-enabled`)."
         )?;
     }
+
     let moved = plan.moved();
     if plan.batches.is_empty() {
         writeln!(
@@ -58,12 +60,14 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
         });
         writeln!(out, "\n{slots} with {bytes} {verb} in {batches}{}.", duration.unwrap_or_default())?;
     }
+
     if let Some(obstacle) = &plan.obstacle {
         writeln!(out, "The goal is not reached: {obstacle}.")?;
     }
     if let Some(risk) = plan.risk() {
         writeln!(out, "Risk: {risk}.")?;
     }
+
     for (number, (batch, commands)) in (1..).zip(plan.batches.iter().zip(&plan.commands)) {
         writeln!(out, "\nbatch {number}")?;
         for slot_move in batch {
@@ -99,6 +103,7 @@ fn write_table(out: &mut String, plan: &MovePlan) -> std::fmt::Result {
         });
         rows.push([before.label.to_string()].into_iter().chain(cells).collect());
     }
+
     let widths = (0..=Measure::ALL.len()).filter_map(|column| rows.iter().map(|row| row[column].len()).max());
     let widths: Vec<usize> = widths.collect();
     for row in &rows {

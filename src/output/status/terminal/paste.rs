@@ -38,10 +38,12 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
             options.paint_verdict(verdict),
             replace_control_characters(&describe_views(paste))
         )?;
+
         write_all_findings(out, result, options)?;
         for note in &result.notes {
             write_note(out, note, &result.view)?;
         }
+
         write_list(out, "what was judged", paste.replies.iter().map(describe_reply))?;
         write_list(out, "what this text cannot tell", paste.limits.iter().cloned())?;
         write_list(out, "lines that were skipped", list_skipped_lines(paste).into_iter())?;
@@ -73,6 +75,7 @@ fn list_skipped_lines(paste: &PasteResult) -> Vec<String> {
         .skipped
         .iter()
         .map(|skipped| ((&*skipped.lines.text, describe_skip_reason(skipped.reason)), &skipped.lines));
+
     let mut list = Vec::new();
     for ((text, reason), ranges) in group_by_key(keyed) {
         let numbers = ranges.iter().map(|lines| {

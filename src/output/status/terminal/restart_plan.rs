@@ -29,6 +29,7 @@ fn write_plan(out: &mut String, cluster: &str, plan: &RestartPlan) -> std::fmt::
     {
         return out.write_str(&stop_answer::render_text(cluster, why));
     }
+
     let restarts = plan.steps.iter().map(|step| match step {
         RestartStep::Restart(nodes) => nodes.len(),
         RestartStep::HandOver(_) => 0,
@@ -36,6 +37,7 @@ fn write_plan(out: &mut String, cluster: &str, plan: &RestartPlan) -> std::fmt::
     let nodes = format_count(restarts.sum::<usize>(), "node");
     let steps = format_count(plan.steps.len(), "step");
     writeln!(out, "{cluster}: {nodes} can be restarted, in {steps}")?;
+
     for (step, number) in plan.steps.iter().zip(1..) {
         write_step(out, number, step)?;
     }

@@ -48,6 +48,7 @@ fn write_answer(
         [] => writeln!(out, "{verdict}: {cluster}")?,
         nodes => writeln!(out, "{verdict}: stop {} in {cluster}", nodes.join(", "))?,
     }
+
     for reason in &answer.reasons {
         write_reason(out, "", reason)?;
     }
@@ -55,6 +56,7 @@ fn write_answer(
         writeln!(out)?;
         write_line(out, &format!("not known: {unknown}"))?;
     }
+
     if !answer.handovers.is_empty() {
         let handovers = if answer.handovers.len() > 1 { "these handovers" } else { "a handover" };
         writeln!(out, "\nyes after {handovers}:")?;
@@ -63,6 +65,7 @@ fn write_answer(
         writeln!(out, "  $ {}\n  $ {}", handover.command, handover.wait_command)?;
     }
     write_list(out, "or without a shell", repairs.iter().cloned())?;
+
     answer.risks.iter().try_for_each(|risk| write_reason(out, "risk: ", risk))
 }
 

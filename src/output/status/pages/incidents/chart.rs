@@ -13,6 +13,7 @@ pub(super) fn render_chart(incident: &Incident, clock: WallClock) -> Markup {
     let chart = incident.to_shown_chart();
     let peak = chart.points.iter().flatten().copied().fold(0.0, f32::max);
     let scale = SCALES.into_iter().find(|scale| *scale >= peak && peak > 0.0).unwrap_or(1.0);
+
     let mut bars = String::new();
     let mut gaps = String::new();
     for (x, point) in chart.points.iter().enumerate() {
@@ -24,6 +25,7 @@ pub(super) fn render_chart(incident: &Incident, clock: WallClock) -> Markup {
             Some(_) => {}
         }
     }
+
     let alert = incident
         .first_alert
         .as_ref()

@@ -24,6 +24,7 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
     };
     let alert = incident.first_alert.as_ref();
     let alert = alert.map(|alert| format!("{}, {} {}", time(alert.at), alert.severity.as_str(), alert.check));
+
     let worst = &incident.worst;
     let mut figures = vec![
         ("First finding", start),
@@ -36,6 +37,7 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
         ("Slots not served", describe_unserved(incident)),
         ("Lost keys", describe_keys(incident)),
     ];
+
     for (name, periods) in
         [("Exporter away", &incident.absences), ("Not observed", &incident.harm.unobserved)]
     {
@@ -68,6 +70,7 @@ fn describe_affected(incident: &Incident, clock: WallClock) -> String {
         };
         return describe_nothing(text, basis);
     };
+
     let duration = format_exact_duration(harm.affected_seconds);
     let in_total = if period.seconds() - harm.affected_seconds >= 1.0 { " in total" } else { "" };
     format!("{}, for {duration}{in_total} ({}).", incident.describe_period(period, clock), basis.as_str())
@@ -90,6 +93,7 @@ fn describe_requests(incident: &Incident) -> String {
         (Basis::Unknown, Some(count)) if incident.harm.affected.is_some() => format!("Unknown, but {count}."),
         _ => return UNKNOWN.to_owned(),
     };
+
     let (_, most_estimated) = sum.limit_estimate();
     let has_counted_part = sum.counted >= 1.0;
     let has_estimated_part = most_estimated.is_none_or(|most| most >= 1.0);
@@ -100,6 +104,7 @@ fn describe_requests(incident: &Incident) -> String {
     } else {
         format!("Servers counted {counted}.")
     };
+
     let reasons = incident.list_reasons_for_limits().into_iter().map(|(_, sentence)| sentence);
     [&*total, &parts].into_iter().chain(reasons).join(" ")
 }

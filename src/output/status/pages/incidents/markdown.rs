@@ -25,6 +25,7 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
             incident.severity.as_str(),
             incident.describe_time(clock)
         )?;
+
         if !incident.changes.is_empty() {
             let changes = Vec::from_iter(incident.changes.iter().map(Change::describe));
             writeln!(out, "- **{CHANGED_AT_SAME_TIME}:** {}", escape(&changes.join(" ")))?;
@@ -33,6 +34,7 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
             writeln!(out, "- **{name}:** {}", escape(&value))?;
         }
         write_follow_ups(out, incident, clock)?;
+
         for (heading, timeline) in list_timelines(incident) {
             writeln!(out, "\n### {heading}\n")?;
             for entry in timeline.entries.iter() {
@@ -41,6 +43,7 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
                 let text = escape(&(check.unwrap_or_default() + &entry.text));
                 writeln!(out, "- {} {text}", incident.describe_moment(entry.at, clock))?;
             }
+
             if timeline.entries.is_empty() {
                 writeln!(out, "The exporter has seen none.")?;
             }
@@ -58,12 +61,14 @@ fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> 
     if !steps.is_empty() {
         writeln!(out, "\n### {HEADING}\n\n{}", describe_list(incident))?;
     }
+
     for step in steps {
         writeln!(out, "\n- **{}:** {}", escape(&describe_origin(incident, step, clock)), escape(&step.text))?;
         if step.is_done {
             writeln!(out, "  Nothing is left to do.")?;
             continue;
         }
+
         if step.is_restore() {
             writeln!(out, "  {RESTORE_WARNING}")?;
         }

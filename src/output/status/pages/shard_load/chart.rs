@@ -49,6 +49,7 @@ impl Chart {
         write_to_string(|path| {
             let mut x = 0;
             let mut is_drawing = false;
+
             for run in heights.chunk_by(PartialEq::eq) {
                 let width = run.len() * self.resolution;
                 match run[0] {

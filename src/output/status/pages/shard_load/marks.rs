@@ -84,6 +84,7 @@ impl<'a> Marks<'a> {
         let start = history.shard_series.find_start(steps);
         let mut events = history.event_log.newest_first();
         events.retain(|event| event.seen_at >= start);
+
         let mut groups = Vec::new();
         let mut seen_problems = BTreeSet::new();
         for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
@@ -104,6 +105,7 @@ impl<'a> Marks<'a> {
             let text = render_events(&group, &history.event_log);
             marks.push(Mark { at, kind, is_repeated, shards, text, letter: 'A' });
         }
+
         for reshard in history.reshards.iter().filter(|reshard| reshard.progressed_at >= start) {
             let shards =
                 find_shards(reshard.sources.iter().chain(&reshard.targets), view).into_iter().collect();
@@ -111,12 +113,14 @@ impl<'a> Marks<'a> {
             let text = render_reshard(reshard);
             marks.push(Mark { at, kind: Kind::Change, is_repeated: false, shards, text, letter: 'A' });
         }
+
         // An event of a shard that has no row would be on no chart.
         let with_rows =
             BTreeSet::from_iter(shards.iter().filter(|it| !it.slots.is_empty()).map(|it| &*it.name));
         for mark in &mut marks {
             mark.shards.retain(|name| with_rows.contains(name));
         }
+
         marks.sort_by_key(|mark| (mark.is_repeated, mark.kind, Reverse(mark.at)));
         marks.truncate(MAX_MARKS);
         assign_letters(&mut marks, (steps as u64 * STEP_SECONDS) as f64 / MAX_LETTERS);
