@@ -31,7 +31,7 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::CheckResult;
 
 pub use alert::{Alert, AlertPlace};
-pub(crate) use ending::{Record, RecordQuery};
+pub(crate) use ending::{IncidentReference, RecordQuery};
 pub(crate) use former_labels::FormerAlert;
 pub use node_findings::NodeFinding;
 pub use open_problems::OpenProblem;
@@ -68,7 +68,7 @@ impl Alerts {
         results: &[CheckResult],
         view: &ClusterView,
         interval: Duration,
-        find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
+        find_record: &dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Vec<Alert> {
         let poll = description::TextSources::new(results, view, &self.limits, find_record);
         let mut alerts = self.due.update(&poll, &self.carried, interval);

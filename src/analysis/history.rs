@@ -54,7 +54,7 @@ pub struct History {
     /// Whether the polls are read from captures, so that no further poll can follow.
     is_from_captures: bool,
     /// What is left to do with a state file.
-    restore: restore::Progress,
+    restore: restore::RestoreProgress,
 }
 
 impl History {

@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::alerts::{Alert, Record, RecordQuery};
+use crate::alerts::{Alert, IncidentReference, RecordQuery};
 use rce_cluster::model::client_failures::ClientFailures;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -144,11 +144,15 @@ impl Incidents {
     }
 
     /// What the text of an alert takes from its record, as of the previous poll.
-    pub(crate) fn find_record(&self, query: RecordQuery<'_>) -> Option<Record> {
+    pub(crate) fn find_record(&self, query: RecordQuery<'_>) -> Option<IncidentReference> {
         let mut records = self.all.iter().rev().filter(|incident| incident.is_recorded());
         let incident = records.find(|it| query.id.map_or_else(|| it.had_finding(query), |id| id == it.id))?;
         let has_remaining_steps = incident.follow_ups.has_work();
-        Some(Record { id: incident.id, clients: incident.describe_affected_time(), has_remaining_steps })
+        Some(IncidentReference {
+            id: incident.id,
+            clients: incident.describe_affected_time(),
+            has_remaining_steps,
+        })
     }
 
     /// The incidents with steps that still help, newest first. A quick repair leaves no record, and can leave steps all the same.

@@ -37,7 +37,7 @@ pub use parts::{Lines, ReplyKind, SkipReason, Skipped};
 use rce_cluster::model::cluster_view::{ClusterView, build_pasted_view};
 use rce_cluster::model::errors::CommandError;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
-use reader::Found;
+use reader::TextContents;
 
 /// Maximum size of all texts together, in bytes: about 60 node tables of a cluster with 1000 nodes.
 pub const MAX_BYTES: u64 = 8 << 20;
@@ -137,11 +137,11 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
         return Err(PasteError::TooLarge);
     }
 
-    let mut found = Found::default();
+    let mut found = TextContents::default();
     for text in texts {
         found.read_text(text)?;
     }
-    let Found { parts, reports, mut skipped, explanation, .. } = found;
+    let TextContents { parts, reports, mut skipped, explanation, .. } = found;
 
     if parts::count_ids(&parts) > MAX_NODES {
         return Err(PasteError::TooManyNodes);

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::alert::{Alert, AlertPlace};
 use super::changed_limits::ChangedLimits;
-use super::ending::{Problem, Record, RecordQuery, list_open_problems};
+use super::ending::{IncidentReference, Problem, RecordQuery, list_open_problems};
 use super::text_format::Parts;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
@@ -29,7 +29,7 @@ pub(super) struct TextSources<'a> {
     pub(super) view: &'a ClusterView,
     pub(super) causes: Causes<'a>,
     limits: &'a ChangedLimits,
-    find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
+    find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     /// Hundreds of alerts can have the same steps.
     advice: RefCell<Vec<(*const Finding, Advice)>>,
     open: OnceCell<String>,
@@ -40,7 +40,7 @@ impl<'a> TextSources<'a> {
         results: &'a [CheckResult],
         view: &'a ClusterView,
         limits: &'a ChangedLimits,
-        find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
+        find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Self {
         Self {
             results,

@@ -38,7 +38,7 @@ pub(crate) struct RecordQuery<'a> {
 }
 
 /// What the text takes from the record of an incident.
-pub(crate) struct Record {
+pub(crate) struct IncidentReference {
     pub(crate) id: u64,
     /// A sentence about the time for which clients were affected.
     pub(crate) clients: String,
@@ -111,7 +111,7 @@ impl Problem {
         open: &str,
         view: &ClusterView,
         limits: &ChangedLimits,
-        find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
+        find_record: &dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Parts {
         let own = results.iter().filter(|result| result.check.is(self.check));
         let findings = Vec::from_iter(own.flat_map(|result| result.state.findings()));

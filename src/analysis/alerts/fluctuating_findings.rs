@@ -31,7 +31,7 @@ const FIRST_POLL_WITH_RATES: u32 = 2;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FluctuatingFindings {
     /// The problems by the code of their check, and by their subject.
-    problems: BTreeMap<&'static str, BTreeMap<String, Problem>>,
+    problems: BTreeMap<&'static str, BTreeMap<String, FluctuatingProblem>>,
     /// The checks that have had a known result.
     judged: BTreeSet<&'static str>,
     /// The number of polls so far.
@@ -40,7 +40,7 @@ pub(crate) struct FluctuatingFindings {
 
 /// What the recent polls have shown of one check and subject.
 #[derive(Clone, Debug, Default)]
-struct Problem {
+struct FluctuatingProblem {
     /// The finding of the last poll that has shown the problem.
     finding: Finding,
     seen_at: MonotonicTime,
@@ -97,7 +97,7 @@ impl FluctuatingFindings {
             let known = same.into_iter().chain(take_overlapping(&mut absent, &finding));
             let known = known.max_by_key(|problem| (problem.is_confirmed, problem.has_returned));
             let Some(fluctuation) = fluctuation else {
-                problems.insert(key, Problem::from_certain(&finding, known, now));
+                problems.insert(key, FluctuatingProblem::from_certain(&finding, known, now));
                 open.push(finding);
                 continue;
             };
@@ -105,7 +105,8 @@ impl FluctuatingFindings {
             // A check can have a result in the first poll, but no rate.
             let may_be_old =
                 is_first_result || (fluctuation.is_rate() && self.polls <= FIRST_POLL_WITH_RATES);
-            let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
+            let mut problem =
+                known.unwrap_or(FluctuatingProblem { may_be_old, ..FluctuatingProblem::default() });
             problem.add_poll(&finding, fluctuation, now);
             problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);
 
@@ -124,7 +125,7 @@ impl FluctuatingFindings {
             if problem.has_returned {
                 open.push(problem.repeat_finding());
             }
-            problems.insert(key, Problem { streak: None, ..problem });
+            problems.insert(key, FluctuatingProblem { streak: None, ..problem });
         }
 
         CheckState::from_findings(open).or_unknown(
@@ -134,7 +135,7 @@ impl FluctuatingFindings {
     }
 }
 
-impl Problem {
+impl FluctuatingProblem {
     /// The problem after a poll whose finding needs no confirmation. It is never repeated, so it keeps only what identifies it.
     fn from_certain(finding: &Finding, known: Option<Self>, now: MonotonicTime) -> Self {
         let finding = Finding { situation: finding.situation, ..Finding::new(finding.subject.clone(), "") };
@@ -177,7 +178,10 @@ impl Problem {
 }
 
 /// Takes the problems that a finding continues, although nodes have joined or left its subject.
-fn take_overlapping(problems: &mut BTreeMap<String, Problem>, finding: &Finding) -> Vec<Problem> {
+fn take_overlapping(
+    problems: &mut BTreeMap<String, FluctuatingProblem>,
+    finding: &Finding,
+) -> Vec<FluctuatingProblem> {
     let (overlapping, others): (BTreeMap<_, _>, _) =
         std::mem::take(problems).into_iter().partition(|(_, problem)| {
             problem.finding.situation == finding.situation

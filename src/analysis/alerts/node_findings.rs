@@ -31,10 +31,10 @@ pub struct NodeFinding {
 
 /// The recent headlines, by check and node. They change as rarely as the texts of the problems.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct NodeFindings(BTreeMap<(&'static str, Arc<str>), Headline>);
+pub(crate) struct NodeFindings(BTreeMap<(&'static str, Arc<str>), CachedHeadline>);
 
 #[derive(Clone, Debug)]
-struct Headline {
+struct CachedHeadline {
     text: Arc<str>,
     parts: Parts,
     written_at: MonotonicTime,
@@ -108,7 +108,10 @@ impl NodeFindings {
         }
 
         let text = Arc::from(parts.to_message().headline.as_str());
-        self.0.insert(key, Headline { text: Arc::clone(&text), parts, written_at: now, compared_at: now });
+        self.0.insert(
+            key,
+            CachedHeadline { text: Arc::clone(&text), parts, written_at: now, compared_at: now },
+        );
         text
     }
 }

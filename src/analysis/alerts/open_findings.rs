@@ -16,7 +16,7 @@ const POLLS_TO_CONFIRM: u32 = 3;
 
 /// A finding as it was when it was first seen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct OpenFinding {
+struct TrackedFinding {
     since: MonotonicTime,
     severity: Severity,
     subject: Subject,
@@ -26,7 +26,7 @@ struct OpenFinding {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FindingTracker {
     #[serde(with = "rce_cluster::model::stored::pairs")]
-    open: BTreeMap<(Cow<'static, str>, String), OpenFinding>,
+    open: BTreeMap<(Cow<'static, str>, String), TrackedFinding>,
     /// Polls for which a stored finding stays open without being seen.
     #[serde(skip)]
     polls_to_confirm: u32,
@@ -56,7 +56,7 @@ impl FindingTracker {
                             subject: subject.clone(),
                             summary,
                         });
-                        new.insert(OpenFinding { since: now, severity, subject })
+                        new.insert(TrackedFinding { since: now, severity, subject })
                     }
                 };
                 result.since.push(open.since);
@@ -70,7 +70,7 @@ impl FindingTracker {
 
         for ((code, _), closed) in previous {
             let Some(check) = find_check(&code).map(|check| check.code) else { continue };
-            let OpenFinding { since, severity, subject } = closed;
+            let TrackedFinding { since, severity, subject } = closed;
             let reason = close_reason(check_results, check);
             events.push(Event::FindingClosed { check, severity, subject, since, reason });
         }

@@ -25,7 +25,7 @@ const MAX_AGE: Duration = Duration::from_secs(86_400);
 
 /// What is left to do with a state.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Progress {
+pub(super) struct RestoreProgress {
     /// Whether the last view only lists the members of the state.
     is_view_stored: bool,
     /// The node ids of the state, ascending, until the nodes that reply show whether it is theirs.

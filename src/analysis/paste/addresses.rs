@@ -17,7 +17,7 @@ const MAX_LISTED: usize = 12;
 
 /// From where an address can be reached, from the narrowest to the widest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Scope {
+enum AddressScope {
     SameHost,
     PrivateNetwork,
     /// A host name, or a masked address. It may stand for a private or a public address.
@@ -25,16 +25,18 @@ enum Scope {
     Public,
 }
 
-fn find_scope(address: &Address) -> Scope {
+fn find_scope(address: &Address) -> AddressScope {
     match address.host.parse::<IpAddr>() {
-        _ if is_loopback(&address.host) => Scope::SameHost,
-        Ok(ip) if ip.is_unspecified() => Scope::SameHost,
-        Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => Scope::PrivateNetwork,
+        _ if is_loopback(&address.host) => AddressScope::SameHost,
+        Ok(ip) if ip.is_unspecified() => AddressScope::SameHost,
+        Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => AddressScope::PrivateNetwork,
         // 100.64.0.0/10, which some networks of pods use.
-        Ok(IpAddr::V4(ip)) if matches!(ip.octets(), [100, 64..=127, ..]) => Scope::PrivateNetwork,
-        Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => Scope::PrivateNetwork,
-        Ok(_) => Scope::Public,
-        Err(_) => Scope::Named,
+        Ok(IpAddr::V4(ip)) if matches!(ip.octets(), [100, 64..=127, ..]) => AddressScope::PrivateNetwork,
+        Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => {
+            AddressScope::PrivateNetwork
+        }
+        Ok(_) => AddressScope::Public,
+        Err(_) => AddressScope::Named,
     }
 }
 
@@ -48,16 +50,16 @@ pub(super) fn note_addresses(nodes: &[PastedNode], report: Option<&Report>) -> O
 
     // A prompt can have any name of the local host, so only its IP address shows a distance.
     let prompts = nodes.iter().filter_map(|node| node.table()?.address.as_ref()).chain(checked.take(1));
-    let prompts = prompts.filter(|address| find_scope(address) != Scope::Named);
+    let prompts = prompts.filter(|address| find_scope(address) != AddressScope::Named);
     let widest = announced.iter().copied().chain(prompts).max_by_key(|address| find_scope(address))?;
     let narrowest = announced.iter().copied().map(find_scope).min()?;
 
     let (kind, effect) = match (narrowest, find_scope(widest)) {
-        (Scope::SameHost, scope) if scope > Scope::SameHost => (
+        (AddressScope::SameHost, scope) if scope > AddressScope::SameHost => (
             "a loopback address",
             "A client on another host is redirected to its own host, and its commands fail.",
         ),
-        (Scope::PrivateNetwork, Scope::Public) => (
+        (AddressScope::PrivateNetwork, AddressScope::Public) => (
             "a private address",
             "A client outside of the private network is redirected to an address that it cannot reach.",
         ),

@@ -19,7 +19,7 @@ const LIMIT_FIELDS: [&str; 3] = ["maxmemory", "maxclients", "total_system_memory
 
 /// What all texts contain.
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct TextContents {
     pub(super) parts: Vec<Part>,
     pub(super) reports: Reports,
     pub(super) skipped: Vec<Skipped>,
@@ -29,17 +29,17 @@ pub(super) struct Found {
     entries: usize,
 }
 
-impl Found {
+impl TextContents {
     /// Adds the parts and the other lines of a text.
     pub(super) fn read_text(&mut self, text: PastedText) -> Result<(), PasteError> {
         let content = decode(text.bytes);
         let unfinished = find_unfinished_limit(&content).map(|key| (content.lines().count(), key));
-        let mut reader = Reader {
+        let mut reader = TextReader {
             text: replace_control_characters(&text.name).into(),
             file_name: build_name(&text.name).into(),
             max_skipped: MAX_SKIPPED.saturating_sub(self.skipped.len()),
             reports: std::mem::take(&mut self.reports),
-            ..Reader::default()
+            ..TextReader::default()
         };
 
         find_items(&content, |number, item| {
@@ -69,10 +69,10 @@ impl Found {
         self.parts.append(&mut reader.parts);
         self.reports = reader.reports;
         self.skipped.append(&mut reader.skipped);
-        self.check_limits(&Reader::default())
+        self.check_limits(&TextReader::default())
     }
 
-    fn check_limits(&self, reader: &Reader) -> Result<(), PasteError> {
+    fn check_limits(&self, reader: &TextReader) -> Result<(), PasteError> {
         // The last part may still turn out to be no reply.
         let replies = self.parts.len()
             + self.reports.count
@@ -96,7 +96,7 @@ fn find_unfinished_limit(content: &str) -> Option<&'static str> {
 
 /// Reads one text. Empty lines and sentences divide it into pieces, and a piece joins the part before it if it fits.
 #[derive(Default)]
-struct Reader {
+struct TextReader {
     text: Arc<str>,
     file_name: Arc<str>,
     heading: Origin,
@@ -116,7 +116,7 @@ struct Reader {
     max_skipped: usize,
 }
 
-impl Reader {
+impl TextReader {
     fn add(&mut self, number: usize, item: Item) {
         if matches!(
             item,
