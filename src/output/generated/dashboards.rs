@@ -18,7 +18,7 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use panel::{Panel, Section};
-use queries::Scope;
+use queries::DashboardScope;
 
 /// The width of Grafana's grid.
 const GRID_WIDTH: usize = 24;
@@ -29,9 +29,9 @@ const MAX_LINE_LENGTH: usize = 200;
 /// The name of each dashboard, and the content of its file.
 pub fn generate_dashboards() -> [(&'static str, String); 3] {
     let all = [
-        (Scope::Fleet, fleet::list_sections()),
-        (Scope::Cluster, cluster::list_sections()),
-        (Scope::Node, node::list_sections()),
+        (DashboardScope::Fleet, fleet::list_sections()),
+        (DashboardScope::Cluster, cluster::list_sections()),
+        (DashboardScope::Node, node::list_sections()),
     ];
     all.map(|(scope, sections)| {
         let mut dashboard = header::build_header(scope);
@@ -40,7 +40,7 @@ pub fn generate_dashboards() -> [(&'static str, String); 3] {
     })
 }
 
-fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
+fn place_sections(sections: &[Section], scope: DashboardScope) -> Vec<Value> {
     let mut placed = Vec::new();
     let mut id = 1;
     let mut y = 0;
@@ -72,7 +72,12 @@ fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
 }
 
 /// Places panels from left to right, and widens those of a line that is not full. Also returns where they end.
-fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -> (Vec<Value>, usize) {
+fn place_panels(
+    panels: &[Panel],
+    scope: DashboardScope,
+    first_id: usize,
+    mut y: usize,
+) -> (Vec<Value>, usize) {
     let mut placed = Vec::new();
     for of_one_size in panels.chunk_by(|left, right| (left.width, left.height) == (right.width, right.height))
     {

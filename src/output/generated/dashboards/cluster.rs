@@ -6,7 +6,7 @@ use super::queries::*;
 use super::shared_panels::*;
 use super::style::*;
 
-const SCOPE: Scope = Scope::Cluster;
+const SCOPE: DashboardScope = DashboardScope::Cluster;
 
 pub(super) fn list_sections() -> Vec<Section> {
     vec![

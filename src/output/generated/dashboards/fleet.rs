@@ -5,7 +5,7 @@ use super::queries::*;
 use super::shared_panels::*;
 use super::style::*;
 
-const SCOPE: Scope = Scope::Fleet;
+const SCOPE: DashboardScope = DashboardScope::Fleet;
 
 /// 1 for each cluster, also for an hour after its last exporter has stopped.
 const KNOWN: &str = "group by (redis_cluster) (last_over_time(@up[1h]))";

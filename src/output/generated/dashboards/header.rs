@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::panel_json::refer_to_data_source;
-use super::queries::{Scope, max};
+use super::queries::{DashboardScope, max};
 
 const TAG: &str = "redis-cluster-exporter";
 
@@ -14,13 +14,13 @@ const RESULT_QUERY: u8 = 3;
 /// Grafana's code for a variable that shows neither its label nor its value.
 const HIDDEN_VARIABLE: u8 = 2;
 
-pub(super) fn build_header(scope: Scope) -> Value {
+pub(super) fn build_header(scope: DashboardScope) -> Value {
     let (title, description) = match scope {
-        Scope::Fleet => ("Fleet", "All Redis and Valkey Clusters of the exporters, worst first."),
-        Scope::Cluster => {
+        DashboardScope::Fleet => ("Fleet", "All Redis and Valkey Clusters of the exporters, worst first."),
+        DashboardScope::Cluster => {
             ("Cluster", "One Redis or Valkey Cluster: current problems, since when, and their causes.")
         }
-        Scope::Node => ("Node", "One node of a Redis or Valkey Cluster."),
+        DashboardScope::Node => ("Node", "One node of a Redis or Valkey Cluster."),
     };
 
     json!({
@@ -41,7 +41,7 @@ pub(super) fn build_header(scope: Scope) -> Value {
     })
 }
 
-fn list_annotations(scope: Scope) -> Vec<Value> {
+fn list_annotations(scope: DashboardScope) -> Vec<Value> {
     let cluster = scope.match_cluster();
     let alerts =
         format!(r#"max_over_time(ALERTS{{alertstate="firing",priority="P1",{cluster}}}[$__interval])"#);
@@ -54,7 +54,7 @@ fn list_annotations(scope: Scope) -> Vec<Value> {
         ("Failovers", "purple", "Failover", "", max("redis_cluster", events("@failovers_total"))),
     ];
     // A reshard would cover the graphs of clusters and nodes that have no part in it.
-    if scope == Scope::Cluster {
+    if scope == DashboardScope::Cluster {
         let changes = max("redis_cluster, kind", events("@topology_changes_total"));
         all.push(("Topology changes", "blue", "{{kind}}", "kind", changes));
     }
@@ -67,17 +67,18 @@ fn list_annotations(scope: Scope) -> Vec<Value> {
     annotations
 }
 
-fn list_links(scope: Scope) -> Value {
-    let page = if scope == Scope::Fleet { "${exporter}/" } else { "${exporter}/clusters/${redis_cluster}" };
+fn list_links(scope: DashboardScope) -> Value {
+    let page =
+        if scope == DashboardScope::Fleet { "${exporter}/" } else { "${exporter}/clusters/${redis_cluster}" };
     let status = json!({ "type": "link", "title": "Status page", "icon": "doc", "includeVars": false, "targetBlank": true, "url": page,
         "tooltip": "The exporter's own page: evidence, slot map, who sees whom, commands to run" });
 
     // The fleet gets no cluster, so that it shows all. It passes none on, because the other dashboards have no "All".
     let cluster = "&${redis_cluster:queryparam}";
     match scope {
-        Scope::Fleet => json!([link_to("Cluster", ""), link_to("Node", ""), status]),
-        Scope::Cluster => json!([link_to("Fleet", ""), link_to("Node", cluster), status]),
-        Scope::Node => json!([link_to("Fleet", ""), link_to("Cluster", cluster), status]),
+        DashboardScope::Fleet => json!([link_to("Cluster", ""), link_to("Node", ""), status]),
+        DashboardScope::Cluster => json!([link_to("Fleet", ""), link_to("Node", cluster), status]),
+        DashboardScope::Node => json!([link_to("Fleet", ""), link_to("Cluster", cluster), status]),
     }
 }
 
@@ -88,7 +89,7 @@ fn link_to(title: &str, variables: &str) -> Value {
     json!({ "type": "link", "title": title, "icon": "dashboard", "includeVars": false, "keepTime": true, "url": url })
 }
 
-fn list_variables(scope: Scope) -> Vec<Value> {
+fn list_variables(scope: DashboardScope) -> Vec<Value> {
     let mut variables = vec![
         json!({ "name": "datasource", "type": "datasource", "label": "Data source", "current": {}, "query": "prometheus", "refresh": 1 }),
         allow_several(build_variable("job", "Job", "label_values(rediscluster_up, job)"), Some(".+")),
@@ -98,7 +99,7 @@ fn list_variables(scope: Scope) -> Vec<Value> {
     let list_values = |name, label, matchers: &str| {
         build_variable(name, label, &format!("label_values(rediscluster_up{{{matchers}}}, {name})"))
     };
-    if scope == Scope::Fleet {
+    if scope == DashboardScope::Fleet {
         // Most series have no owner, so these filters narrow the list of clusters.
         for (name, label) in [("redis_owner", "Owner"), ("redis_environment", "Environment")] {
             variables.push(allow_several(list_values(name, label, &matchers), Some(".*")));
@@ -107,17 +108,17 @@ fn list_variables(scope: Scope) -> Vec<Value> {
     }
 
     let cluster = list_values("redis_cluster", "Cluster", &matchers);
-    variables.push(if scope == Scope::Fleet { allow_several(cluster, None) } else { cluster });
-    if scope == Scope::Node {
+    variables.push(if scope == DashboardScope::Fleet { allow_several(cluster, None) } else { cluster });
+    if scope == DashboardScope::Node {
         variables.push(build_variable(
             "redis_node",
             "Node",
-            &Scope::Cluster.expand("label_values(@node_up, redis_node)"),
+            &DashboardScope::Cluster.expand("label_values(@node_up, redis_node)"),
         ));
     }
 
     variables.push(build_exporter_variable(scope));
-    if scope == Scope::Cluster {
+    if scope == DashboardScope::Cluster {
         variables
             .push(json!({ "name": "objective", "type": "textbox", "label": "Objective, %", "query": "99.9",
             "current": { "text": "99.9", "value": "99.9" } }));
@@ -143,7 +144,7 @@ fn allow_several(mut variable: Value, all: Option<&str>) -> Value {
     variable
 }
 
-fn build_exporter_variable(scope: Scope) -> Value {
+fn build_exporter_variable(scope: DashboardScope) -> Value {
     let query = r#"query_result(max by (exporter) (label_replace(label_replace(@up, "exporter", "http://$1", "instance", "(.+)"), "exporter", "$1", "exporter_url", "(.+)")))"#;
     let mut variable = build_variable("exporter", "Exporter", &scope.expand(query));
     variable["description"] =
@@ -154,7 +155,7 @@ fn build_exporter_variable(scope: Scope) -> Value {
     variable
 }
 
-fn build_step_variable(scope: Scope) -> Value {
+fn build_step_variable(scope: DashboardScope) -> Value {
     let query = r#"query_result(label_replace(min(max by (redis_cluster) (count_over_time(@nodes_reachable[3m]))) < 10, "step", "30s", "", "") or on () vector(0))"#;
     let mut variable = build_variable("min_step", "Min step", &scope.expand(query));
     variable["description"] = "Min step of the graphs, which makes their windows long enough. It is 30s if scrapes are 20s or more \

@@ -6,7 +6,7 @@ use super::queries::*;
 use super::shared_panels::*;
 use super::style::*;
 
-const SCOPE: Scope = Scope::Node;
+const SCOPE: DashboardScope = DashboardScope::Node;
 
 pub(super) fn list_sections() -> Vec<Section> {
     vec![

@@ -21,7 +21,7 @@ impl Section {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum PanelKind {
     Tile,
     Graph,
     Timeline,
@@ -63,7 +63,7 @@ pub(super) struct Column {
 }
 
 pub(super) struct Panel {
-    pub(super) kind: Kind,
+    pub(super) kind: PanelKind,
     pub(super) title: &'static str,
     pub(super) description: String,
     pub(super) style: Style,
@@ -80,13 +80,13 @@ pub(super) struct Panel {
 
 /// The present value.
 pub(super) fn tile(title: &'static str, style: Style) -> Panel {
-    Panel { kind: Kind::Tile, width: 4, height: 3, ..graph(title, style) }
+    Panel { kind: PanelKind::Tile, width: 4, height: 3, ..graph(title, style) }
 }
 
 /// Values over time.
 pub(super) fn graph(title: &'static str, style: Style) -> Panel {
     Panel {
-        kind: Kind::Graph,
+        kind: PanelKind::Graph,
         title,
         description: String::new(),
         style,
@@ -103,12 +103,12 @@ pub(super) fn graph(title: &'static str, style: Style) -> Panel {
 
 /// States over time.
 pub(super) fn timeline(title: &'static str, style: Style) -> Panel {
-    Panel { kind: Kind::Timeline, ..graph(title, style) }
+    Panel { kind: PanelKind::Timeline, ..graph(title, style) }
 }
 
 /// Joins the results of its queries by their common labels.
 pub(super) fn table(title: &'static str, height: usize) -> Panel {
-    Panel { kind: Kind::Table, width: 24, height, ..graph(title, TEXT) }
+    Panel { kind: PanelKind::Table, width: 24, height, ..graph(title, TEXT) }
 }
 
 impl Panel {

@@ -3,20 +3,20 @@
 use itertools::Itertools;
 use serde_json::{Value, json};
 
-use super::panel::{Column, ColumnSource, Kind, Look, Panel, Query};
-use super::queries::{HALF_MINUTES, Scope};
+use super::panel::{Column, ColumnSource, Look, Panel, PanelKind, Query};
+use super::queries::{DashboardScope, HALF_MINUTES};
 use super::style::to_number;
 
 pub(super) fn refer_to_data_source() -> Value {
     json!({ "type": "prometheus", "uid": "${datasource}" })
 }
 
-pub(super) fn build_panel(panel: &Panel, scope: Scope) -> Value {
+pub(super) fn build_panel(panel: &Panel, scope: DashboardScope) -> Value {
     let mut json = match panel.kind {
-        Kind::Tile => build_tile(panel),
-        Kind::Graph => build_graph(panel),
-        Kind::Timeline => build_timeline(panel),
-        Kind::Table => build_table(panel),
+        PanelKind::Tile => build_tile(panel),
+        PanelKind::Graph => build_graph(panel),
+        PanelKind::Timeline => build_timeline(panel),
+        PanelKind::Table => build_table(panel),
     };
 
     let links = panel.runbooks.iter().sorted().dedup().map(|code| {
@@ -66,12 +66,12 @@ fn name_query(index: usize) -> String {
     letter.into()
 }
 
-fn build_target(index: usize, query: &Query, kind: Kind, scope: Scope) -> Value {
-    let is_instant = matches!(kind, Kind::Tile | Kind::Table);
+fn build_target(index: usize, query: &Query, kind: PanelKind, scope: DashboardScope) -> Value {
+    let is_instant = matches!(kind, PanelKind::Tile | PanelKind::Table);
     let mut target = json!({ "refId": name_query(index), "datasource": refer_to_data_source(), "expr": scope.expand(&query.text),
         "instant": is_instant, "range": !is_instant });
 
-    if kind == Kind::Table {
+    if kind == PanelKind::Table {
         target["format"] = "table".into();
     }
     if !query.legend.is_empty() {

@@ -6,13 +6,13 @@ use crate::metrics::PREFIX;
 
 /// What a dashboard is about.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Scope {
+pub(super) enum DashboardScope {
     Fleet,
     Cluster,
     Node,
 }
 
-impl Scope {
+impl DashboardScope {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Fleet => "fleet",

@@ -51,7 +51,7 @@ pub(super) fn render_section(
     api: &str,
     now: Now,
 ) -> Markup {
-    let section = Section { causes, headline, result, api, now };
+    let section = FindingsSection { causes, headline, result, api, now };
     let has_p1 = roots.iter().any(|root| root.check_result.severity == Severity::P1);
     let (folded, unfolded): (Vec<_>, Vec<_>) =
         roots.iter().partition(|root| has_p1 && root.check_result.severity == Severity::P3);
@@ -75,7 +75,7 @@ pub(super) fn render_section(
 }
 
 /// What the parts of the section have in common.
-struct Section<'a> {
+struct FindingsSection<'a> {
     causes: &'a Causes<'a>,
     headline: &'a Headline<'a>,
     result: &'a PollResult,
@@ -83,7 +83,7 @@ struct Section<'a> {
     now: Now,
 }
 
-impl Section<'_> {
+impl FindingsSection<'_> {
     fn render_root(&self, root: &RootCause<'_>) -> Markup {
         html! {
             article.finding.(verdict_class(Verdict::Firing(root.check_result.severity))) #{ "check-" (root.check_result.check.code) } {

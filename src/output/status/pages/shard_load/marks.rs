@@ -30,13 +30,13 @@ const MAX_LETTERS: f64 = 14.0;
 
 /// What a mark stands for, the most telling first: a change may be the cause of the findings.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum MarkKind {
     Change,
     Opened(Severity),
     Ended,
 }
 
-impl Kind {
+impl MarkKind {
     fn from_event(event: &Event) -> Self {
         match event {
             Event::FindingOpened { severity, .. } => Self::Opened(*severity),
@@ -58,7 +58,7 @@ impl Kind {
 /// One line of the events.
 struct Mark<'a> {
     at: MonotonicTime,
-    kind: Kind,
+    kind: MarkKind,
     /// Whether the charts have the same event earlier. A problem that comes and goes must not displace its cause.
     is_repeated: bool,
     /// The names of the shards that it concerns; empty for the whole cluster.
@@ -94,7 +94,7 @@ impl<'a> Marks<'a> {
                 is_repeated = !seen_problems.insert(problem);
             }
 
-            let rank = (is_repeated, Kind::from_event(&first.event), Reverse(first.seen_at));
+            let rank = (is_repeated, MarkKind::from_event(&first.event), Reverse(first.seen_at));
             groups.push((rank, group));
         }
         groups.sort_by_key(|(rank, _)| *rank);
@@ -111,7 +111,7 @@ impl<'a> Marks<'a> {
                 find_shards(reshard.sources.iter().chain(&reshard.targets), view).into_iter().collect();
             let at = if reshard.started_at >= start { reshard.started_at } else { reshard.progressed_at };
             let text = render_reshard(reshard);
-            marks.push(Mark { at, kind: Kind::Change, is_repeated: false, shards, text, letter: 'A' });
+            marks.push(Mark { at, kind: MarkKind::Change, is_repeated: false, shards, text, letter: 'A' });
         }
 
         // An event of a shard that has no row would be on no chart.
@@ -139,7 +139,7 @@ impl<'a> Marks<'a> {
     /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most telling one is drawn.
     /// Repetitions are short, so that they do not hide the figures.
     pub(super) fn render_lines(&self, shard: &str) -> Markup {
-        let mut paths = BTreeMap::<Kind, String>::new();
+        let mut paths = BTreeMap::<MarkKind, String>::new();
         let mut drawn_steps = BTreeSet::new();
         for mark in self.of_shard(shard) {
             let x = self.to_x(mark);
