@@ -32,11 +32,11 @@ pub mod commands {
 
 /// Generates alert rules, Alertmanager's configuration and templates, and ACL rules.
 pub mod generated {
-    pub use rce_output::generated::{
+    pub use rce_output::generators::{
         ACL_SERVERS, acl_line, alert_name, alertmanager_example, format_duration, health_rules,
     };
     #[doc(hidden)]
-    pub use rce_output::generated::{
+    pub use rce_output::generators::{
         ReceiverChoice, acl_line_without_settings, generate_dashboards, list_default_cells,
         notification_templates, operator_config,
     };

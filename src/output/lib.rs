@@ -2,6 +2,6 @@
 //!
 //! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
-pub mod generated;
+pub mod generators;
 pub mod metrics;
 pub mod status;

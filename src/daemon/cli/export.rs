@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::SeedArguments;
 use rce_cluster::model::address::Address;
-use rce_output::generated::ReceiverChoice;
+use rce_output::generators::ReceiverChoice;
 
 /// Arguments of the command `export`.
 #[derive(Args, Clone)]

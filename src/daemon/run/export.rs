@@ -15,7 +15,7 @@ use directory::{ExportedFile, Record};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
 use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId};
-use rce_output::generated::{
+use rce_output::generators::{
     ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, add_dashboard_links,
     configure_alertmanager, notification_templates,
 };

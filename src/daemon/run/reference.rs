@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 
 use super::output::print_error;
 use crate::cli::Export;
-use rce_output::generated::insert_configured_values;
+use rce_output::generators::insert_configured_values;
 use rce_output::status::render_plain_text;
 use rce_polling::config::{self, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;

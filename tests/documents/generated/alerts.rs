@@ -21,7 +21,7 @@ pub(crate) fn update(document: &str) -> String {
         let section = section.replacen(old, &format!("<!-- checks: {codes} -->"), 1);
         text = format!("{before}## {}{section}", question.text);
     }
-    text = rce_output::generated::write_check_tables(&text, &[Default::default()]);
+    text = rce_output::generators::write_check_tables(&text, &[Default::default()]);
     let causes = CHECKS.into_iter().filter(|check| !check.explains.is_empty());
     let inhibited = causes.map(|cause| [codes([cause.code]), codes(cause.explains)]);
     let inhibited = table(["While this check fires", "the alerts of these checks are not sent"], inhibited);

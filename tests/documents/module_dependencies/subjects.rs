@@ -155,7 +155,7 @@ fn only_checks_quote_the_codes_of_checks() {
         let is_in_subject = strip_module(&file.module, CHECKS_MODULE).len() > 1;
         // The reasons of `ok-to-stop` have codes of their own.
         let has_reasons = file.name.starts_with("src/analysis/maintenance/ok_to_stop");
-        let links_to_runbooks = file.name.starts_with("src/output/generated/dashboards/");
+        let links_to_runbooks = file.name.starts_with("src/output/generators/dashboards/");
         !is_in_subject
             && !has_reasons
             && !links_to_runbooks

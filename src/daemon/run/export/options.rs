@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::{Export, Scrape};
-use rce_output::generated::Receivers;
+use rce_output::generators::Receivers;
 use rce_polling::config::{Config, Poll, Web};
 
 /// The options of an `export`; empty or `None` for the default.

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::directory::Changes;
 use rce_cluster::model::finding::Severity;
-use rce_output::generated::{EMAIL, OPSGENIE, Receivers};
+use rce_output::generators::{EMAIL, OPSGENIE, Receivers};
 
 const CONTENTS: &str = "
   config.yaml       your clusters, for --config.file; config.example.yaml explains all other keys
