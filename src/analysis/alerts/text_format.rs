@@ -171,7 +171,7 @@ fn join_commands(step: &Step, separator: char) -> String {
     let has_line = step.commands.iter().any(|command| !command.line.is_empty());
     for command in step.commands.iter().filter(|command| !has_line || !command.line.is_empty()) {
         let comment = format!(" ({})", replace_control_characters(&hide_step_marks(&command.comment)));
-        let is_caution = rce_diagnosis::advice::is_caution(&command.comment);
+        let is_caution = advice::is_caution(&command.comment);
 
         if is_caution {
             text += &comment;
