@@ -52,28 +52,34 @@ impl FindingChanges {
         let now = view.polled_at;
         let nodes = rises.list().filter_map(|(id, rises)| Some((view.member(id)?, rises)));
         let by_shard = group_by(nodes, |(node, _)| &*node.shard);
+
         for CheckResult { check, state, .. } in results {
             let CheckState::Firing(findings) = state else { continue };
             for finding in findings {
                 let key = (check.code.into(), finding.subject.key());
                 let observation = self.open.entry(key).or_insert_with(|| Observation::new(now));
-                if observation.follow(finding, now) && !by_shard.is_empty() {
-                    for (node, rises) in
-                        list_shards(finding, view).iter().filter_map(|it| by_shard.get(it)).flatten()
-                    {
-                        rises
-                            .iter()
-                            .filter(|it| is_shown(it, check.causes.symptom))
-                            .for_each(|it| observation.add(node, it));
+                let is_recent = observation.follow(finding, now);
+
+                if is_recent && !by_shard.is_empty() {
+                    for shard in list_shards(finding, view) {
+                        for (node, rises) in by_shard.get(shard).into_iter().flatten() {
+                            for rise in rises.iter().filter(|rise| is_shown(rise, check.causes.symptom)) {
+                                observation.add(node, rise);
+                            }
+                        }
                     }
                     observation.choose_changes(finding);
                 }
+
                 finding.changes.clone_from(&observation.changes);
-                if let Some(first) = finding.changes.first().filter(|_| finding.lacks_cause) {
+                if finding.lacks_cause
+                    && let Some(first) = finding.changes.first()
+                {
                     finding.summary += &format!(" At the same time, {}", first.describe_as_clause());
                 }
             }
         }
+
         // A finding that returns within a minute is the same one.
         self.open.retain(|_, observation| now.duration_since(observation.last_seen) <= SAME_TIME);
     }
@@ -93,7 +99,9 @@ impl Observation {
         if event_at.zip(self.event_at).is_some_and(|(new, old)| (new - old).abs() > OTHER_EVENT) {
             *self = Self::new(now);
         }
-        (self.last_seen, self.event_at) = (now, event_at);
+        self.last_seen = now;
+        self.event_at = event_at;
+
         let is_recent = now.duration_since(self.opened_at) <= SAME_TIME;
         if !is_recent {
             self.highest.clear();
@@ -105,6 +113,7 @@ impl Observation {
         if rise.compared_since > self.opened_at {
             return;
         }
+
         let highest = self.highest.entry((rise.signal.clone(), Arc::clone(&node.label))).or_default();
         if highest.iter().all(|known| known.at != rise.at) {
             highest.push(rise.clone());
@@ -115,18 +124,26 @@ impl Observation {
 
     /// Takes one number from each of the families with the highest scores, if possible on a node of the finding itself.
     fn choose_changes(&mut self, finding: &Finding) {
-        // One long call can block a node. Of all other numbers, one high value may be chance.
         let candidates = self.highest.iter().filter_map(|((signal, node), highest)| {
-            Some((node, highest.get(usize::from(signal.scale().unit != ChangeUnit::TimeRatio))?))
+            // One long call can block a node, so the highest share of time counts. Of any other number, one high value may be chance,
+            // so the second highest counts.
+            let is_time = signal.scale().unit == ChangeUnit::TimeRatio;
+            let rise = if is_time { highest.first() } else { highest.get(1) };
+            Some((node, rise?))
         });
+
         let mut lines = Vec::new();
         for mut family in group_by(candidates, |(_, rise)| rise.signal.family()).into_values() {
             family.sort_by(|(_, one), (_, other)| other.score().total_cmp(&one.score()));
             let shown = family
                 .iter()
                 .min_by_key(|(node, rise)| (!finding.subject.nodes.contains(node), &rise.signal));
-            lines.extend(shown.map(|(node, rise)| (family[0].1.score(), to_change(node, rise))));
+            if let Some((node, rise)) = shown {
+                let (_, strongest) = family[0];
+                lines.push((strongest.score(), to_change(node, rise)));
+            }
         }
+
         lines.sort_by(|(one, _), (other, _)| other.total_cmp(one));
         if !lines.is_empty() {
             self.changes = lines.into_iter().take(MAX_CHANGES).map(|(_, change)| change).collect();

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::alert::{Alert, AlertPlace};
 use super::changed_limits::ChangedLimits;
-use super::ending::{Problem, Record, RecordQuery, list_open_problems};
+use super::ending::{IncidentReference, Problem, RecordQuery, list_open_problems};
 use super::text_format::Parts;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
@@ -29,7 +29,7 @@ pub(super) struct TextSources<'a> {
     pub(super) view: &'a ClusterView,
     pub(super) causes: Causes<'a>,
     limits: &'a ChangedLimits,
-    find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
+    find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     /// Hundreds of alerts can have the same steps.
     advice: RefCell<Vec<(*const Finding, Advice)>>,
     open: OnceCell<String>,
@@ -40,7 +40,7 @@ impl<'a> TextSources<'a> {
         results: &'a [CheckResult],
         view: &'a ClusterView,
         limits: &'a ChangedLimits,
-        find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
+        find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Self {
         Self {
             results,
@@ -99,11 +99,13 @@ impl<'a> Description<'a> {
 
     /// Whether one of these alerts has had the same steps before: that of its group, or that of an effect in the same shard.
     pub(super) fn is_told_by(&self, alerts: &[Alert]) -> bool {
-        let ((result, own), view) = (self.problem, self.poll.view);
+        let (result, own) = self.problem;
+        let view = self.poll.view;
         let mut due = alerts.iter().filter(|alert| alert.is_due);
         if own.group.is_some() {
             return due.any(|alert| alert.check == self.cause.0.check.code);
         }
+
         let shard = own.subject.shard_in(view);
         let in_shard = due.filter(|alert| Some(&*alert.place.shard) == shard);
         let results =
@@ -126,8 +128,10 @@ impl<'a> Description<'a> {
     /// Returns the text, and the same text without what changes with the time alone. `is_told`: whether another alert has had these
     /// steps before.
     pub(super) fn write(&self, is_told: bool) -> (Parts, Parts) {
-        let ((result, finding), (own_result, own)) = (self.cause, self.problem);
-        if let Some(group) = own.group.as_ref().filter(|_| !result.check.is(own_result.check))
+        let (result, finding) = self.cause;
+        let (own_result, own) = self.problem;
+        if let Some(group) = &own.group
+            && !result.check.is(own_result.check)
             && (is_told || result.severity < own_result.severity)
         {
             // Two people who get the same step would both follow it.

@@ -38,7 +38,7 @@ pub(crate) struct RecordQuery<'a> {
 }
 
 /// What the text takes from the record of an incident.
-pub(crate) struct Record {
+pub(crate) struct IncidentReference {
     pub(crate) id: u64,
     /// A sentence about the time for which clients were affected.
     pub(crate) clients: String,
@@ -111,7 +111,7 @@ impl Problem {
         open: &str,
         view: &ClusterView,
         limits: &ChangedLimits,
-        find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
+        find_record: &dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Parts {
         let own = results.iter().filter(|result| result.check.is(self.check));
         let findings = Vec::from_iter(own.flat_map(|result| result.state.findings()));
@@ -175,11 +175,11 @@ impl Problem {
             .slots
             .as_ref()
             .is_some_and(|slots| slots.difference(&view.coverage.covered).is_empty());
-        let nodes = self
-            .nodes
-            .iter()
-            .filter(|_| self.check.steps.ends_split_brain || !is_served)
-            .filter_map(|id| view.member(*id));
+        if is_served && !self.check.steps.ends_split_brain {
+            return Vec::new();
+        }
+
+        let nodes = self.nodes.iter().filter_map(|id| view.member(*id));
         nodes.filter(|node| !node.is_up()).map(|node| &*node.label).collect()
     }
 

@@ -24,29 +24,40 @@ use rce_diagnosis::checks::{CheckResult, POLL_JITTER};
 /// How long a problem is remembered after the last poll that has shown it.
 const RETURN_TIME: Duration = Duration::from_secs(60);
 
+/// The number of the first poll that can have a rate.
+const FIRST_POLL_WITH_RATES: u32 = 2;
+
 /// The recent findings about fluctuating values.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FluctuatingFindings {
-    /// By code of the check, and by subject.
-    problems: BTreeMap<&'static str, BTreeMap<String, Problem>>,
+    /// The problems by the code of their check, and by their subject.
+    problems: BTreeMap<&'static str, BTreeMap<String, FluctuatingProblem>>,
     /// The checks that have had a known result.
     judged: BTreeSet<&'static str>,
-    /// The polls so far.
+    /// The number of polls so far.
     polls: u32,
 }
 
+/// What the recent polls have shown of one check and subject.
 #[derive(Clone, Debug, Default)]
-struct Problem {
-    /// The finding of the last poll that has shown it.
+struct FluctuatingProblem {
+    /// The finding of the last poll that has shown the problem.
     finding: Finding,
     seen_at: MonotonicTime,
-    /// The first of the polls in a row that have shown it, and their number; `None` after a poll that has not.
-    row: Option<(MonotonicTime, u32)>,
-    /// Whether the first poll that could show it has done so, and every poll since then.
+    /// The polls in a row that have shown the problem; `None` after a poll that has not.
+    streak: Option<PollStreak>,
+    /// Whether the problem was there in the first poll that could show it, and in every poll since then.
     may_be_old: bool,
     is_confirmed: bool,
-    /// Whether it has come back after it was confirmed.
+    /// Whether the problem has come back after it was confirmed.
     has_returned: bool,
+}
+
+/// Polls in a row that have shown a problem.
+#[derive(Clone, Copy, Debug)]
+struct PollStreak {
+    since: MonotonicTime,
+    polls: u32,
 }
 
 impl FluctuatingFindings {
@@ -70,11 +81,14 @@ impl FluctuatingFindings {
         alerts: &[Alert],
         view: &ClusterView,
     ) -> CheckState {
-        let (code, now) = (result.check.code, view.polled_at);
+        let code = result.check.code;
+        let now = view.polled_at;
         let is_first_result = self.judged.insert(code);
         let problems = self.problems.entry(code).or_default();
         let mut absent = std::mem::take(problems);
-        let (mut open, mut unconfirmed) = (Vec::new(), None);
+        let mut open = Vec::new();
+        let mut unconfirmed = None;
+
         // Most findings have the same subject as before. Taking these first leaves few problems to compare with each finding.
         let keys = Vec::from_iter(findings.iter().map(|finding| finding.subject.key()));
         let same = Vec::from_iter(keys.iter().map(|key| absent.remove(key)));
@@ -83,15 +97,19 @@ impl FluctuatingFindings {
             let known = same.into_iter().chain(take_overlapping(&mut absent, &finding));
             let known = known.max_by_key(|problem| (problem.is_confirmed, problem.has_returned));
             let Some(fluctuation) = fluctuation else {
-                problems.insert(key, Problem::from_certain(&finding, known, now));
+                problems.insert(key, FluctuatingProblem::from_certain(&finding, known, now));
                 open.push(finding);
                 continue;
             };
+
             // A check can have a result in the first poll, but no rate.
-            let may_be_old = is_first_result || (fluctuation.is_rate() && self.polls <= 2);
-            let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
+            let may_be_old =
+                is_first_result || (fluctuation.is_rate() && self.polls <= FIRST_POLL_WITH_RATES);
+            let mut problem =
+                known.unwrap_or(FluctuatingProblem { may_be_old, ..FluctuatingProblem::default() });
             problem.add_poll(&finding, fluctuation, now);
             problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);
+
             if problem.is_confirmed || problem.may_be_old {
                 open.push(finding);
             } else {
@@ -99,12 +117,17 @@ impl FluctuatingFindings {
             }
             problems.insert(key, problem);
         }
+
         for (key, problem) in absent {
-            if problem.is_remembered(view) {
-                open.extend(problem.has_returned.then(|| problem.repeat_finding()));
-                problems.insert(key, Problem { row: None, ..problem });
+            if !problem.is_remembered(view) {
+                continue;
             }
+            if problem.has_returned {
+                open.push(problem.repeat_finding());
+            }
+            problems.insert(key, FluctuatingProblem { streak: None, ..problem });
         }
+
         CheckState::from_findings(open).or_unknown(
             unconfirmed
                 .map(|subject| format!("further polls must show whether a problem of {subject} lasts")),
@@ -112,22 +135,31 @@ impl FluctuatingFindings {
     }
 }
 
-impl Problem {
+impl FluctuatingProblem {
     /// The problem after a poll whose finding needs no confirmation. It is never repeated, so it keeps only what identifies it.
     fn from_certain(finding: &Finding, known: Option<Self>, now: MonotonicTime) -> Self {
         let finding = Finding { situation: finding.situation, ..Finding::new(finding.subject.clone(), "") };
-        Self { finding, seen_at: now, row: Some((now, 1)), is_confirmed: true, ..known.unwrap_or_default() }
+        let streak = Some(PollStreak { since: now, polls: 1 });
+        Self { finding, seen_at: now, streak, is_confirmed: true, ..known.unwrap_or_default() }
     }
 
     fn add_poll(&mut self, finding: &Finding, fluctuation: Fluctuation, now: MonotonicTime) {
-        self.has_returned |= self.is_confirmed && self.row.is_none();
-        let (since, polls) = self.row.get_or_insert((now, 0));
-        *polls = polls.saturating_add(1);
-        let needed = fluctuation.polls_to_confirm();
-        // With a longer time between polls, fewer polls confirm a finding.
-        self.is_confirmed |= *polls >= needed
-            || now.duration_since(*since) + POLL_JITTER >= DEFAULT_POLL_INTERVAL * (needed - 1);
-        (self.finding, self.seen_at) = (finding.clone(), now);
+        if self.is_confirmed && self.streak.is_none() {
+            self.has_returned = true;
+        }
+
+        let streak = self.streak.get_or_insert(PollStreak { since: now, polls: 0 });
+        streak.polls = streak.polls.saturating_add(1);
+
+        // With a longer time between polls, fewer polls confirm a finding: 6 polls stand for 25 seconds.
+        let needed_polls = fluctuation.polls_to_confirm();
+        let lasted = now.duration_since(streak.since) + POLL_JITTER;
+        if streak.polls >= needed_polls || lasted >= DEFAULT_POLL_INTERVAL * (needed_polls - 1) {
+            self.is_confirmed = true;
+        }
+
+        self.finding = finding.clone();
+        self.seen_at = now;
     }
 
     /// Whether the problem may still return: it is confirmed and recent, and its nodes are in the cluster.
@@ -146,7 +178,10 @@ impl Problem {
 }
 
 /// Takes the problems that a finding continues, although nodes have joined or left its subject.
-fn take_overlapping(problems: &mut BTreeMap<String, Problem>, finding: &Finding) -> Vec<Problem> {
+fn take_overlapping(
+    problems: &mut BTreeMap<String, FluctuatingProblem>,
+    finding: &Finding,
+) -> Vec<FluctuatingProblem> {
     let (overlapping, others): (BTreeMap<_, _>, _) =
         std::mem::take(problems).into_iter().partition(|(_, problem)| {
             problem.finding.situation == finding.situation

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +16,7 @@ const POLLS_TO_CONFIRM: u32 = 3;
 
 /// A finding as it was when it was first seen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct OpenFinding {
+struct TrackedFinding {
     since: MonotonicTime,
     severity: Severity,
     subject: Subject,
@@ -25,7 +26,7 @@ struct OpenFinding {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FindingTracker {
     #[serde(with = "rce_cluster::model::stored::pairs")]
-    open: BTreeMap<(Cow<'static, str>, String), OpenFinding>,
+    open: BTreeMap<(Cow<'static, str>, String), TrackedFinding>,
     /// Polls for which a stored finding stays open without being seen.
     #[serde(skip)]
     polls_to_confirm: u32,
@@ -36,28 +37,42 @@ impl FindingTracker {
     pub(crate) fn update(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) -> Vec<Event> {
         let mut events = Vec::new();
         let mut previous = std::mem::take(&mut self.open);
+
         for result in &mut *check_results {
-            let (check, severity) = (result.check.code, result.severity);
+            let check = result.check.code;
+            let severity = result.severity;
             for finding in result.state.findings() {
                 let key = (check.into(), finding.subject.key());
                 self.open.extend(previous.remove_entry(&key));
-                let held = self.open.entry(key).or_insert_with(|| {
-                    let (subject, summary) = (finding.subject.clone(), finding.summary.clone());
-                    events.push(Event::FindingOpened { check, severity, subject: subject.clone(), summary });
-                    OpenFinding { since: now, severity, subject }
-                });
-                result.since.push(held.since);
+
+                let open = match self.open.entry(key) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(new) => {
+                        let subject = finding.subject.clone();
+                        let summary = finding.summary.clone();
+                        events.push(Event::FindingOpened {
+                            check,
+                            severity,
+                            subject: subject.clone(),
+                            summary,
+                        });
+                        new.insert(TrackedFinding { since: now, severity, subject })
+                    }
+                };
+                result.since.push(open.since);
             }
         }
+
         if self.polls_to_confirm > 0 {
             self.polls_to_confirm -= 1;
             self.open.append(&mut previous);
         }
+
         for ((code, _), closed) in previous {
             let Some(check) = find_check(&code).map(|check| check.code) else { continue };
-            let OpenFinding { since, severity, subject } = closed;
-            let ending = close_reason(check_results, check);
-            events.push(Event::FindingClosed { check, severity, subject, since, reason: ending });
+            let TrackedFinding { since, severity, subject } = closed;
+            let reason = close_reason(check_results, check);
+            events.push(Event::FindingClosed { check, severity, subject, since, reason });
         }
         events
     }

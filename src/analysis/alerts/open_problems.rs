@@ -91,25 +91,30 @@ impl ProblemTexts {
         since: MonotonicTime,
         poll: &TextSources<'_>,
     ) -> Arc<Message> {
-        let (code, now) = (result.check.code, poll.view.polled_at);
+        let code = result.check.code;
+        let now = poll.view.polled_at;
         let description = Description::new(result, finding, poll);
-        let cause = description.cause.0.check.code;
+        let (cause_result, cause_finding) = description.cause;
+        let cause = cause_result.check.code;
         let topic = Topic {
             subject: finding.subject.key(),
             situation: finding.situation,
             cause,
             guard: description.find_guard(),
         };
+
         let known = self.0.get_mut(code).filter(|known| known.topic == topic);
         if let Some(known) = known.as_ref().filter(|it| now.duration_since(it.compared_at) < MIN_TIME) {
             return Arc::clone(&known.message);
         }
+
         let parts = if poll.causes.find_explanation(result, finding).is_none() || cause == code {
             let others = poll.causes.find_worst(result).map_or(0, |(_, others)| others);
-            description.write(false).1.with_others(others)
+            let (_, timeless) = description.write(false);
+            timeless.with_others(others)
         } else {
             // A check with a lower limit has the same sentence as its cause.
-            let is_repeated = finding.headline == description.cause.1.headline;
+            let is_repeated = finding.headline == cause_finding.headline;
             let summary = if is_repeated {
                 &(result.check.write_title(finding, poll.view) + ".")
             } else {
@@ -121,6 +126,7 @@ impl ProblemTexts {
                 &[Step { text: format!("Follow the steps of {cause}."), commands: Vec::new() }],
             )
         };
+
         let is_settled = result.severity != Severity::P1 && now.duration_since(since) >= NEW_FOR;
         if let Some(known) = known
             && is_settled
@@ -130,6 +136,7 @@ impl ProblemTexts {
             known.compared_at = now;
             return Arc::clone(&known.message);
         }
+
         let message = parts.to_message();
         self.0.insert(
             code,

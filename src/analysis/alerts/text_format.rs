@@ -84,11 +84,15 @@ impl Parts {
         let headline = shorten(&clean_sentences(headline), limit);
 
         let (mut text, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
-        if let (more, 1..) = take_steps(&steps[count..], MAX_LENGTH) {
+        let (more, more_count) = take_steps(&steps[count..], MAX_LENGTH);
+        if more_count > 0 {
             text += &format!("\n{more}");
-        } else if let Some(first) = first.filter(|_| count == 0) {
+        } else if count == 0
+            && let Some(first) = first
+        {
             text = format!("{FIRST_STEP}{}{MORE_STEPS}", shorten_step(first));
         }
+
         Self {
             headline,
             summary,
@@ -188,6 +192,7 @@ fn hide_step_marks(text: &str) -> String {
     let mut hidden = String::with_capacity(text.len());
     while let Some(word) = words.next() {
         hidden += word;
+
         let number = words.peek().and_then(|next| next.strip_suffix(':'));
         let is_numbered =
             word == NEXT_STEP.trim() && number.is_some_and(|it| it.bytes().all(|c| c.is_ascii_digit()));
@@ -224,7 +229,9 @@ fn shorten(summary: &str, limit: usize) -> String {
     if measure(summary) <= limit {
         return summary.to_owned();
     }
-    let (mut text, mut length) = (String::new(), CUT.len());
+
+    let mut text = String::new();
+    let mut length = CUT.len();
     for word in summary.split_inclusive(' ') {
         length += measure(word);
         if length > limit {
@@ -232,6 +239,7 @@ fn shorten(summary: &str, limit: usize) -> String {
         }
         text += word;
     }
+
     match text.rsplit_once(SENTENCE_END) {
         Some((sentences, _)) => format!("{sentences}."),
         None => text + CUT,

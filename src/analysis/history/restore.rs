@@ -25,7 +25,7 @@ const MAX_AGE: Duration = Duration::from_secs(86_400);
 
 /// What is left to do with a state.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Progress {
+pub(super) struct RestoreProgress {
     /// Whether the last view only lists the members of the state.
     is_view_stored: bool,
     /// The node ids of the state, ascending, until the nodes that reply show whether it is theirs.
@@ -41,7 +41,11 @@ impl History {
     /// file still waits for the nodes to reply.
     #[doc(hidden)]
     pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
-        let view = self.last_poll().filter(|_| self.restore.waiting.is_none())?;
+        if self.restore.waiting.is_some() {
+            return None;
+        }
+
+        let view = self.last_poll()?;
         let (events, added_events) = store_events(&self.event_log);
         Some(SavedState {
             polled_at: view.polled_at,
@@ -75,22 +79,25 @@ impl History {
     #[doc(hidden)]
     pub fn from_state_of_other_name(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::default();
-        let (absence, clock_error) =
-            (now.duration_since(state.polled_at), state.polled_at.duration_since(now));
+        let absence = now.duration_since(state.polled_at);
+        let clock_error = state.polled_at.duration_since(now);
         if !clock_error.is_zero() {
             let Ok(moved) = state.move_back(clock_error) else { return history };
             state = moved;
         }
         history.restore.clock_error = clock_error;
+
         let age = absence.max(clock_error);
         history.restore.unconfirmed_ids = Some(state.list_node_ids());
         let members = std::mem::take(&mut state.members);
+
         // Otherwise the old addresses may lead to a cluster that is no longer meant.
         let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
         if has_same_seeds && age <= MAX_AGE {
             history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));
             history.restore.is_view_stored = true;
         }
+
         history.restore.waiting = Some(Box::new(state));
         history
     }
@@ -106,15 +113,17 @@ impl History {
     /// The view of the last poll of this process.
     #[doc(hidden)]
     pub fn last_poll(&self) -> Option<&Arc<ClusterView>> {
-        self.last_view.as_ref().filter(|_| !self.restore.is_view_stored)
+        if self.restore.is_view_stored { None } else { self.last_view.as_ref() }
     }
 
     /// Uses or drops the state when the first view shows which nodes the cluster has.
     pub(super) fn continue_restore(&mut self, view: &ClusterView) {
         self.restore.is_view_stored = false;
-        let Some(ids) = self.restore.unconfirmed_ids.take_if(|_| !view.node_tables.is_empty()) else {
+        if view.node_tables.is_empty() {
             return;
-        };
+        }
+        let Some(ids) = self.restore.unconfirmed_ids.take() else { return };
+
         let is_same = !view.is_other_cluster && is_same_cluster(ids.iter().copied(), view.ids());
         match self.restore.waiting.take() {
             Some(state) if is_same => {
@@ -123,7 +132,9 @@ impl History {
             }
             // A state without ids was saved while no node was known, and says nothing about another cluster.
             None if !is_same && !ids.is_empty() => {
-                (self.trackers, self.alerts, self.event_log) = Default::default();
+                self.trackers = Default::default();
+                self.alerts = Default::default();
+                self.event_log = Arc::default();
             }
             _ => {}
         }
@@ -132,9 +143,11 @@ impl History {
     fn resume(&mut self, state: SavedState, absence: Duration) {
         self.incidents.add_earlier(state.incidents);
         self.event_log = Arc::new(restore_events(state.events, state.added_events, &self.event_log));
+
         let age = absence.max(self.restore.clock_error);
         if age <= MAX_AGE {
-            (self.trackers, self.alerts) = (state.trackers, state.alerts);
+            self.trackers = state.trackers;
+            self.alerts = state.alerts;
             self.trackers.resume(age);
             self.alerts.resume(absence);
         }

@@ -70,7 +70,8 @@ struct AddedEvent {
 
 /// Divides the events of a log between the two lists.
 pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
-    let (mut stored, mut added) = (Vec::new(), Vec::new());
+    let mut stored = Vec::new();
+    let mut added = Vec::new();
     for logged in log.newest_first().into_iter().rev() {
         match convert_event(logged.event.clone()) {
             Either::Left(event) => stored.push((logged.seen_at, event)),
@@ -84,13 +85,16 @@ pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
 pub(super) fn restore_events(stored: StoredEvents, added: AddedEvents, newer: &EventLog) -> EventLog {
     let stored = stored.0.into_iter().map(|(seen_at, event)| (seen_at, event.into_event()));
     let added = added.0.into_iter().map(|(seen_at, event)| (seen_at, event.into_event()));
+
     let mut log = EventLog::default();
     for (seen_at, event) in stored.merge_by(added, |one, other| one.0 <= other.0) {
         if let Some(event) = event {
             log.push(LoggedEvent { seen_at, event });
         }
     }
-    newer.newest_first().into_iter().rev().for_each(|logged| log.push(logged.clone()));
+    for logged in newer.newest_first().into_iter().rev() {
+        log.push(logged.clone());
+    }
     log
 }
 

@@ -37,12 +37,16 @@ impl Chart {
                 self.points.chunks(2).map(|pair| pair.iter().copied().fold(None, find_higher)).collect();
             self.step *= 2;
         }
+
         let follows = at.duration_since(self.until) <= interval * MAX_POLL_INTERVALS;
-        let (index, share) = (self.find_index(at), share.map(|share| share as f32));
+        let index = self.find_index(at);
+        let share = share.map(|share| share as f32);
         if index >= self.points.len() {
-            self.points.resize(index, share.filter(|_| follows));
+            let share_in_between = if follows { share } else { None };
+            self.points.resize(index, share_in_between);
             self.points.push(None);
         }
+
         self.points[index] = find_higher(self.points[index], share);
         self.until = at;
     }
@@ -50,13 +54,17 @@ impl Chart {
     /// Gives the points from a time up to the last poll at least this share.
     pub(super) fn raise_since(&mut self, at: MonotonicTime, share: f64) {
         let first = self.find_index(at);
-        self.points.iter_mut().skip(first).for_each(|point| *point = find_higher(*point, Some(share as f32)));
+        for point in self.points.iter_mut().skip(first) {
+            *point = find_higher(*point, Some(share as f32));
+        }
     }
 
     /// Makes the points from a time on unknown.
     pub(super) fn forget_since(&mut self, at: MonotonicTime) {
         let first = self.find_index(at);
-        self.points.iter_mut().skip(first).for_each(|point| *point = None);
+        for point in self.points.iter_mut().skip(first) {
+            *point = None;
+        }
     }
 
     /// Removes the points that begin after a time.

@@ -38,7 +38,8 @@ pub(super) struct CheckPart {
 impl CheckPart {
     /// Creates it for the first finding of its check, which is not open in it yet.
     pub(super) fn new(first: &UrgentFinding<'_>) -> Self {
-        let (severity, seen) = (first.result.severity, Period { from: first.since, until: first.since });
+        let severity = first.result.severity;
+        let seen = Period { from: first.since, until: first.since };
         Self {
             severity,
             seen,
@@ -54,7 +55,7 @@ impl CheckPart {
         self.open.push(urgent.since);
         let findings = urgent.result.state.findings().iter().zip(&urgent.result.since);
         for (finding, _) in findings.filter(|(_, since)| **since == urgent.since) {
-            let shard = finding.subject.shard_in(view).filter(|_| self.shards.len() < MAX_SHARDS);
+            let shard = if self.shards.len() < MAX_SHARDS { finding.subject.shard_in(view) } else { None };
             self.shards.insert(shard.unwrap_or_default().into());
         }
     }
@@ -79,25 +80,34 @@ impl CheckPart {
         present: &[&UrgentFinding<'_>],
         poll: &PollFacts<'_>,
     ) -> Vec<(MonotonicTime, &'static str, String)> {
-        let (now, mut lines) = (poll.view.polled_at, Vec::new());
+        let now = poll.view.polled_at;
+        let mut lines = Vec::new();
         if !poll.is_resuming {
             self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
         }
+
         let Some(first) = present.first() else {
-            if self.open.is_empty() && std::mem::take(&mut self.is_listed) {
+            if self.open.is_empty() && self.is_listed {
+                self.is_listed = false;
                 lines.push((now, "finding_closed", "The finding ended.".to_owned()));
                 self.is_alert_listed = false;
             }
             return lines;
         };
-        (self.severity, self.seen.until) = (first.result.severity, now);
-        let was_listed = std::mem::replace(&mut self.is_listed, true);
-        let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
+
+        self.severity = first.result.severity;
+        self.seen.until = now;
+
+        let new = Vec::from_iter(present.iter().filter(|urgent| !self.is_listed || urgent.since == now));
         if let [urgent, others @ ..] = &new[..] {
-            let more = format!(" The check has {}.", format_count(others.len(), "more finding"));
-            let text = urgent.finding.summary.clone() + if others.is_empty() { "" } else { &more };
+            let mut text = urgent.finding.summary.clone();
+            if !others.is_empty() {
+                text += &format!(" The check has {}.", format_count(others.len(), "more finding"));
+            }
             lines.push((urgent.since, "finding_opened", text));
         }
+        self.is_listed = true;
+
         if !self.is_alert_listed && present.iter().any(|urgent| has_due_alert(urgent, poll)) {
             self.is_alert_listed = true;
             lines.push((now, "alert_due", "The alert became due.".to_owned()));

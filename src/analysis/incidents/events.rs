@@ -11,7 +11,8 @@ use rce_trackers::migrations::Reshard;
 impl Incident {
     /// Copies the events that it lacks from the log. A reshard is one line, however many polls have shown that slots moved.
     pub(super) fn add_events(&mut self, poll: &PollFacts<'_>) {
-        let (log, reshards) = (&poll.summary.event_log, &poll.summary.reshards);
+        let log = &poll.summary.event_log;
+        let reshards = &poll.summary.reshards;
         let mut new = log.newest_first();
         new.retain(|record| record.seen_at > self.events_until && !log.is_part_of_failover(record));
         new.retain(|record| !reshards.iter().any(|reshard| reshard.includes(record)));
@@ -35,15 +36,19 @@ impl Incident {
     }
 
     fn add_entry(&mut self, entry: Entry) {
-        match entry.at < self.started_at {
-            true => self.changes_before.add(entry, MAX_CHANGES),
-            false => self.events.add(entry, MAX_EVENTS),
+        if entry.at < self.started_at {
+            self.changes_before.add(entry, MAX_CHANGES);
+        } else {
+            self.events.add(entry, MAX_EVENTS);
         }
     }
 
     /// Keeps the highest number of keys that were missing at the same time.
     pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
-        let (view, summary, since) = (poll.view, poll.summary, self.started_at.minus(LOOKBACK));
+        let view = poll.view;
+        let summary = poll.summary;
+        let since = self.started_at.minus(LOOKBACK);
+
         let mut lost: u64 = 0;
         for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
             let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
@@ -56,10 +61,12 @@ impl Incident {
             lost = lost.saturating_add(flush.keys);
         }
         self.lost_keys = self.lost_keys.max(lost);
+
         let writes = summary.times.nodes.lost_writes.values().filter(|loss| loss.seen_at >= since);
         self.lost_writes =
             self.lost_writes.max(writes.map(|loss| loss.commands).fold(0, u64::saturating_add));
         self.had_split_brain |= summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();
+
         let is_every_shard_back =
             view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
         self.are_keys_compared = self.is_start_known && is_every_shard_back;

@@ -13,7 +13,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard;
-use rce_diagnosis::advice::{Causes, EffectKind};
+use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep};
 
 /// Number of steps in a record, and of the findings whose steps are read in one poll.
 const MAX_STEPS: usize = 12;
@@ -79,10 +79,12 @@ impl FollowUps {
 
     /// Follows the findings of the incident in a poll.
     pub(super) fn update(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
-        let (now, causes) = (poll.view.polled_at, Causes::new(poll.check_results, poll.view));
+        let now = poll.view.polled_at;
+        let causes = Causes::new(poll.check_results, poll.view);
         let shown =
             own.iter().filter(|urgent| causes.find_explanation(urgent.result, urgent.finding).is_none());
         let shown = Vec::from_iter(shown.take(MAX_STEPS));
+
         let situations = Vec::from_iter(shown.iter().map(|it| [it.result.check.code, it.finding.situation]));
         let is_read = self
             .reading
@@ -93,14 +95,18 @@ impl FollowUps {
             self.reading = Some((now, situations));
             self.read_lists(&shown, &causes, poll);
         }
+
         self.follow_servers(poll.view);
     }
 
     /// Keeps the steps that findings have shown for long enough, and marks those that no finding has any more.
     fn read_lists(&mut self, shown: &[&UrgentFinding<'_>], causes: &Causes<'_>, poll: &PollFacts<'_>) {
-        let (view, now, mut offered) = (poll.view, poll.view.polled_at, Vec::new());
+        let view = poll.view;
+        let now = poll.view.polled_at;
+        let mut offered = Vec::new();
         // The status page shows this poll until the next one.
         let min_age = MIN_TIME_SHOWN.saturating_sub(poll.interval);
+
         for urgent in shown {
             let list = causes.find_safe_steps(urgent.result, urgent.finding);
             let is_begun =
@@ -111,24 +117,17 @@ impl FollowUps {
                 let at =
                     self.offered.iter().find(|known| known.includes(&step)).map_or(now, |known| known.at);
                 offered.push(FollowUp { at, ..step.clone() });
-                lasting.extend((is_begun || at.plus(min_age) <= now).then_some(step));
+                if is_begun || at.plus(min_age) <= now {
+                    lasting.push(step);
+                }
             }
+
             if urgent.result.check.steps.ends_split_brain && !lasting.is_empty() {
-                let kinds = [EffectKind::Save, EffectKind::Hold, EffectKind::Reconnect];
-                let first = list.iter().filter(|step| kinds.contains(&step.effect.kind));
-                let losers = Vec::from_iter(
-                    lasting
-                        .iter()
-                        .flat_map(|step| &step.effect.nodes)
-                        .copied()
-                        .filter(|id| is_claimant(*id, view)),
-                );
-                let preparations = Arc::make_mut(&mut self.preparations);
-                preparations.retain(|(_, known)| known.iter().all(|id| !losers.contains(id)));
-                preparations.extend(first.map(|step| (FollowUp::new(urgent, step, now), losers.clone())));
+                self.replace_preparations(urgent, &list, &lasting, view);
             }
             self.add_steps(&lasting);
         }
+
         for (step, losers) in Arc::make_mut(&mut self.preparations) {
             step.is_due = !losers.iter().any(|id| is_claimant(*id, view));
         }
@@ -141,6 +140,27 @@ impl FollowUps {
         self.offered = Arc::new(offered);
     }
 
+    /// Keeps the steps of `list` that prepare the end of a split brain, with the claimants that the `lasting` steps name. Earlier
+    /// preparations for these nodes are removed.
+    fn replace_preparations(
+        &mut self,
+        urgent: &UrgentFinding<'_>,
+        list: &[MarkedStep],
+        lasting: &[FollowUp],
+        view: &ClusterView,
+    ) {
+        let named = lasting.iter().flat_map(|step| &step.effect.nodes).copied();
+        let losers = Vec::from_iter(named.filter(|id| is_claimant(*id, view)));
+
+        let preparations = Arc::make_mut(&mut self.preparations);
+        preparations.retain(|(_, known)| known.iter().all(|id| !losers.contains(id)));
+        for step in list {
+            if matches!(step.effect.kind, EffectKind::Save | EffectKind::Hold | EffectKind::Reconnect) {
+                preparations.push((FollowUp::new(urgent, step, view.polled_at), losers.clone()));
+            }
+        }
+    }
+
     /// Adds the steps of one list. A step that is listed already keeps its position, because a restore that overtakes a rejoin brings
     /// back older values. A list shrinks while its nodes return, so a step never replaces one for more nodes.
     fn add_steps(&mut self, new: &[FollowUp]) {
@@ -149,9 +169,11 @@ impl FollowUps {
             let steps = Arc::make_mut(&mut self.steps);
             let is_kept = |known: &FollowUp| !step.includes(known) || (known.check != step.check && is_known);
             if let Some(known) = steps.iter_mut().find(|known| known.includes(step) && is_kept(known)) {
-                (known.at, known.is_done) = (step.at, false);
+                known.at = step.at;
+                known.is_done = false;
                 continue;
             }
+
             let position =
                 steps.iter().position(|known| new[index..].iter().any(|later| later.includes(known)));
             steps.retain(|known| !step.includes(known));
@@ -168,12 +190,14 @@ impl FollowUps {
         if !view.has_reply() || !self.needs_polls(view.polled_at) {
             return;
         }
+
         let preparations = Arc::make_mut(&mut self.preparations);
         preparations
             .retain(|(_, losers)| !losers.is_empty() && losers.iter().all(|id| has_own_keys(*id, view)));
         for (step, _) in preparations.iter_mut() {
             step.is_done = step.effect.is_shown(view);
         }
+
         for step in Arc::make_mut(&mut self.steps).iter_mut().filter(|step| is_followed(step, view.polled_at))
         {
             let effect = &step.effect;
@@ -182,6 +206,7 @@ impl FollowUps {
             let is_held = effect.holders.iter().filter_map(|id| view.member(*id)).any(may_hold);
             let is_prepared =
                 preparations.iter().any(|(_, losers)| effect.nodes.iter().any(|id| losers.contains(id)));
+
             step.is_done = step.is_due
                 && if effect.holders.is_empty() { effect.is_shown(view) } else { !is_held && !is_prepared };
         }

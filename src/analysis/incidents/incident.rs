@@ -134,7 +134,8 @@ impl Incident {
         is_start_known: bool,
         poll: &PollFacts<'_>,
     ) -> Self {
-        let (check, summary) = (first.result.check.code.into(), shorten(&first.finding.summary));
+        let check = first.result.check.code.into();
+        let summary = shorten(&first.finding.summary);
         let mut incident = Self {
             id,
             severity: first.result.severity,
@@ -170,6 +171,7 @@ impl Incident {
             unreachable: None,
             events_until: first.since.minus(TIME_BEFORE),
         };
+
         incident.harm.has_gaps = !is_start_known;
         incident.add_finding(first, poll);
         incident
@@ -197,16 +199,22 @@ impl Incident {
         absence: Option<Period>,
         poll: &PollFacts<'_>,
     ) {
-        let (now, own) = (poll.view.polled_at, self.select_own(findings));
-        if let Some(absence) = absence.filter(|_| self.ended_at.is_none() || !own.is_empty()) {
+        let now = poll.view.polled_at;
+        let own = self.select_own(findings);
+        if let Some(absence) = absence
+            && (self.ended_at.is_none() || !own.is_empty())
+        {
             self.add_absence(absence);
         }
+
         for (code, part) in &mut self.parts {
             let present = Vec::from_iter(own.iter().filter(|urgent| urgent.result.check.code == &**code));
             for (at, kind, text) in part.follow(&present, poll) {
-                let (check, text) = (Some((code.clone(), part.severity)), shorten(&text));
+                let check = Some((code.clone(), part.severity));
+                let text = shorten(&text);
                 self.events.add(Entry { at, kind: kind.into(), check, text }, MAX_EVENTS);
             }
+
             let is_first = self
                 .first_alert
                 .as_ref()
@@ -218,9 +226,12 @@ impl Incident {
                 self.first_alert = Some(FirstAlert { at: now, check: code.clone(), severity: part.severity });
             }
         }
+
         self.rank = own.iter().map(|urgent| urgent.result.rank()).min();
         if !own.is_empty() {
-            (self.last_seen, self.ended_at, self.is_end_known) = (now, None, true);
+            self.last_seen = now;
+            self.ended_at = None;
+            self.is_end_known = true;
         } else if self.ended_at.is_none() && !poll.is_resuming {
             self.is_end_known = now.duration_since(self.last_seen) <= poll.interval * MAX_POLL_INTERVALS;
             self.ended_at = Some(if self.is_end_known { now } else { self.last_seen });
@@ -234,6 +245,7 @@ impl Incident {
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
         // Failures during a harmless finding are those of another problem, whose finding may follow.
         let is_current = self.is_current(now) && self.may_cause_failures(poll);
+
         for sample in &mut samples.0 {
             if sample.at <= self.chart.until {
                 continue;
@@ -245,6 +257,7 @@ impl Incident {
             }
             self.take_sample(sample, is_prompt || may_hurt, poll.interval);
         }
+
         if let Some(failures) = &poll.failures {
             self.harm.compare_load(now, failures);
         }
@@ -258,6 +271,7 @@ impl Incident {
         let is_after_quiet_time =
             sample.follows_quiet_time && sample.at.duration_since(before) > interval * MAX_POLL_INTERVALS;
         let own = sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
+
         let share = match own {
             _ if !is_own || is_after_quiet_time => {
                 self.harm.skip_to(sample.at);
@@ -278,18 +292,20 @@ impl Incident {
             }
         };
         self.chart.add(sample.at, share, interval);
-        let earlier = own.map(|own| own.failed.earlier_time()).filter(|time| !time.is_zero());
-        if let Some(since) =
-            earlier.map(|time| sample.at.minus(time)).or(is_after_quiet_time.then_some(before))
-        {
-            self.chart.raise_since(since, share.unwrap_or(0.0));
+
+        let earlier_time = own.map_or(Duration::ZERO, |own| own.failed.earlier_time());
+        if !earlier_time.is_zero() {
+            self.chart.raise_since(sample.at.minus(earlier_time), share.unwrap_or(0.0));
+        } else if is_after_quiet_time {
+            self.chart.raise_since(before, share.unwrap_or(0.0));
         }
     }
 
-    /// Lets it begin at the first of the events that a finding sums up, and count the failures since then again.
+    /// Moves the start of the incident to the first of the events that a finding sums up. The failures since then are counted again.
     pub(super) fn begin_earlier(&mut self, at: MonotonicTime, samples: &mut Samples, interval: Duration) {
         let has_first_failures = samples.release_since(at, interval * 2);
-        (self.started_at, self.chart) = (at, Chart::new(at.minus(LOOKBACK), interval));
+        self.started_at = at;
+        self.chart = Chart::new(at.minus(LOOKBACK), interval);
         self.harm = Harm::default();
         self.harm.has_gaps = !has_first_failures;
         for entry in self.changes_before.take_since(at) {
@@ -310,12 +326,16 @@ impl Incident {
             self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
             return;
         }
+
         let Some((since, before)) = self.unreachable.take() else { return };
-        if let Some((outage, failures)) = outage.take_if(|it| it.was_blind).zip(poll.total_failures) {
+        let unseen_outage = outage.take_if(|it| it.was_blind);
+        if let Some(outage) = unseen_outage
+            && let Some(failures) = poll.total_failures
+        {
             self.harm = *before;
             self.harm.add_period(outage.period, failures, interval);
             self.chart.raise_since(since, self.harm.last_share());
-        } else if has_kept_running(view, since) && self.harm.last_at() >= Some(since) {
+        } else if has_kept_running(view, since) && self.harm.last_at().is_some_and(|last| last >= since) {
             self.harm = *before;
             if self.harm.last_at().is_none() {
                 self.harm.skip_to(since.minus(interval));
@@ -327,16 +347,19 @@ impl Incident {
 
     /// Adds the rest of a poll, when the failures of that poll are counted.
     pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
-        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        let now = poll.view.polled_at;
+        let own = self.select_own(findings);
         self.update_worst_moment(&own, poll);
         self.update_title(&own, poll);
         self.update_changes(&own);
         self.follow_ups.update(&own, poll);
+
         let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
         if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
             self.add_events(poll);
             self.count_lost_keys(poll);
         }
+
         let relapse = self.relapse_time(poll);
         self.parts.retain(|_, part| !part.open.is_empty() || now.duration_since(part.seen.until) <= relapse);
         self.is_final = self.parts.is_empty();

@@ -47,6 +47,7 @@ impl Incident {
         if all.iter().any(|other| new.shares_group(other) && self.has_young(other, now)) {
             return Some(Relation::Group);
         }
+
         let parts = self
             .list_parts()
             .filter(|(_, part)| now.duration_since(part.seen.until) <= self.relapse_time(poll));
@@ -82,11 +83,14 @@ impl Incident {
         if part.open.is_empty() {
             self.parts.remove(check.code);
         }
+
         home.add_finding(urgent, poll);
         home.started_at = home.started_at.min(urgent.since);
+
         let text =
             format!("The finding goes on in the incident of {}.", poll.view.format_time(home.started_at));
-        let (at, check) = (poll.view.polled_at, Some((check.code.into(), *severity)));
+        let at = poll.view.polled_at;
+        let check = Some((check.code.into(), *severity));
         self.events.add(Entry { at, kind: "finding_closed".into(), check, text: text.into() }, MAX_EVENTS);
     }
 
@@ -115,7 +119,8 @@ impl Incident {
 
 /// The first finding about a missing owner comes before any that reports its harm.
 fn is_harmful_now(new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
-    let (check, shard) = (new.result.check, new.finding.subject.shard_in(poll.view));
+    let check = new.result.check;
+    let shard = new.finding.subject.shard_in(poll.view);
     let is_missing = |owner: &Member| shard.is_none_or(|shard| *shard == *owner.shard) && !owner.is_up();
     check.hurts_clients || (check.follows_absences() && poll.view.owners().any(is_missing))
 }
@@ -126,15 +131,18 @@ fn relate_by_cause(
     part: &CheckPart,
     poll: &PollFacts<'_>,
 ) -> Option<Relation> {
-    let (now, own) = (poll.view.polled_at, new.result.check);
+    let now = poll.view.polled_at;
+    let own = new.result.check;
     let is_in_shard = part.concerns(new.finding.subject.shard_in(poll.view).unwrap_or_default());
     if own.is(check) && is_in_shard && !new.result.since.iter().any(|since| part.open.contains(since)) {
         return Some(Relation::Problem);
     }
+
     // An old finding keeps its incident open only for its own relapse.
     if !part.is_young(now) {
         return None;
     }
+
     let is_outage = |check: &Check, severity| check.follows_absences() || severity == Severity::P1;
     let are_outages = is_outage(own, new.result.severity) && is_outage(check, part.severity);
     let has_missing_node = check.causes.reports_failed_nodes || own.causes.reports_failed_nodes;
@@ -146,6 +154,7 @@ fn relate_by_cause(
     if is_linked && is_in_shard {
         return Some(Relation::Problem);
     }
+
     let is_alike =
         own.is(check) || (are_outages && (is_in_shard || has_missing_node || new.finding.group.is_some()));
     (is_alike && is_now(part.find_last_change(), poll)).then_some(Relation::Moment)
@@ -161,6 +170,7 @@ pub(super) fn gather_groups(
     let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
     // The record that counts the harm, or that people know, takes the findings of the others.
     open.sort_by_key(|incident| (!incident.harm.is_ongoing(), incident.first_alert.is_none()));
+
     for carrier in all.iter().filter(|urgent| urgent.finding.carries_group) {
         let group = Vec::from_iter(all.iter().filter(|urgent| carrier.shares_group(urgent)));
         let mut holders = open.iter_mut().filter(|it| group.iter().any(|urgent| it.has_young(urgent, now)));

@@ -79,7 +79,12 @@ impl Samples {
     /// Lets an incident take the samples since a time again. Returns whether they show failures within `slack` of that time.
     pub(super) fn release_since(&mut self, since: MonotonicTime, slack: Duration) -> bool {
         let first = since.minus(LOOKBACK);
-        self.0.iter_mut().filter(|sample| sample.at > first).for_each(|sample| sample.is_taken = false);
+        for sample in &mut self.0 {
+            if sample.at > first {
+                sample.is_taken = false;
+            }
+        }
+
         self.0.iter().any(|sample| sample.is_harmful() && (first..=since.plus(slack)).contains(&sample.at))
     }
 
@@ -91,12 +96,14 @@ impl Samples {
             if self.0.range(neighbours).any(Sample::is_harmful) {
                 continue;
             }
+
             let is_quiet = self.0.remove(index).is_some_and(|sample| sample.failures.is_some());
             if let Some(next) = self.0.get_mut(index) {
                 next.follows_quiet_time = is_quiet;
             }
             older -= 1;
         }
+
         let expired = self.0.partition_point(|sample| now.duration_since(sample.at) > MAX_GAP_AGE + LOOKBACK);
         self.0.drain(..expired.max(older.saturating_sub(MAX_OLDER)));
     }

@@ -74,8 +74,12 @@ impl Incident {
         let worst = with_changes
             .clone()
             .find(|it| *it.result.check.code == *self.worst.check && it.since <= self.worst.at);
-        let other =
-            with_changes.min_by_key(|urgent| urgent.result.rank()).filter(|_| self.changes.is_empty());
+        let other = if self.changes.is_empty() {
+            with_changes.min_by_key(|urgent| urgent.result.rank())
+        } else {
+            None
+        };
+
         if let Some(urgent) = worst.or(other) {
             self.changes.clone_from(&urgent.finding.changes);
         }
@@ -88,6 +92,7 @@ impl Incident {
         let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= worst) else {
             return;
         };
+
         let share = self.harm.last_share();
         let is_alert_due = self.parts.values().any(|part| part.is_alert_listed && part.severity == severity);
         let is_as_bad = share >= self.worst.share - SHARE_TOLERANCE;
@@ -97,24 +102,24 @@ impl Incident {
         if !is_worse {
             return;
         }
+
         let causes = Causes::new(poll.check_results, poll.view);
         let first = own.iter().min_by_key(|urgent| {
             let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();
             (urgent.result.severity, is_consequence, urgent.result.rank())
         });
-        if let Some(UrgentFinding { result, finding, .. }) = first {
-            let (check, summary) = (result.check.code.into(), shorten(&finding.summary));
-            self.worst = WorstMoment {
-                at: poll.view.polled_at,
-                check,
-                summary,
-                share,
-                is_alert_due,
-                severity: Some(severity),
-            };
-            if self.first_alert.is_none() {
-                self.severity = severity;
-            }
+        let Some(UrgentFinding { result, finding, .. }) = first else { return };
+
+        self.worst = WorstMoment {
+            at: poll.view.polled_at,
+            check: result.check.code.into(),
+            summary: shorten(&finding.summary),
+            share,
+            is_alert_due,
+            severity: Some(severity),
+        };
+        if self.first_alert.is_none() {
+            self.severity = severity;
         }
     }
 }

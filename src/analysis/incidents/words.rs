@@ -34,10 +34,8 @@ impl Incident {
 
     /// A time of day in UTC, with its date if that is not the one of the start.
     pub fn describe_moment(&self, at: MonotonicTime, clock: WallClock) -> String {
-        let ((date, time), (first_date, _)) = (
-            clock.to_wall_time(at).to_date_and_time(),
-            clock.to_wall_time(self.started_at).to_date_and_time(),
-        );
+        let (date, time) = clock.to_wall_time(at).to_date_and_time();
+        let (first_date, _) = clock.to_wall_time(self.started_at).to_date_and_time();
         if date == first_date { time } else { format!("{date} {time}") }
     }
 
@@ -54,21 +52,24 @@ impl Incident {
     pub fn describe_cost(&self) -> String {
         let sum = &self.harm.requests;
         let is_vague = sum.count().is_none() && sum.most().is_some_and(|most| most > sum.least * MAX_FACTOR);
-        let requests = match (self.harm.peak, self.describe_failed_requests().filter(|_| !is_vague)) {
-            (Some(peak), count) => {
-                let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
-                format!("At worst {} commands failed{total}.", describe_share(peak.share))
-            }
-            (None, _) if self.harm.affected.is_none() && self.harm.unserved_seconds >= 1.0 => format!(
+        let count = if is_vague { None } else { self.describe_failed_requests() };
+
+        let requests = if let Some(peak) = self.harm.peak {
+            let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
+            format!("At worst {} commands failed{total}.", describe_share(peak.share))
+        } else if self.harm.affected.is_none() && self.harm.unserved_seconds >= 1.0 {
+            format!(
                 "Short gaps in service took {} in total. The servers do not show whether requests have timed out.",
                 format_exact_duration(self.harm.unserved_seconds)
-            ),
-            (None, _) => match self.find_basis_of_time() {
-                Basis::Unknown => "It is not known whether clients were affected.".to_owned(),
-                _ if self.harm.affected.is_some() => self.describe_unserved_slots(),
-                _ => "No failed requests were seen.".to_owned(),
-            },
+            )
+        } else if self.find_basis_of_time() == Basis::Unknown {
+            "It is not known whether clients were affected.".to_owned()
+        } else if self.harm.affected.is_some() {
+            self.describe_unserved_slots()
+        } else {
+            "No failed requests were seen.".to_owned()
         };
+
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
     }
 
@@ -89,10 +90,12 @@ impl Incident {
 
     /// A sentence with a space after it if clients were affected for much less than the whole time; else empty.
     fn describe_shorter_harm(&self) -> String {
-        let (seconds, whole) = (self.harm.affected_seconds, self.last_seen.seconds_since(self.started_at));
-        match self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
-            true => format!("Clients were affected for {}. ", format_exact_duration(seconds)),
-            false => String::new(),
+        let seconds = self.harm.affected_seconds;
+        let whole = self.last_seen.seconds_since(self.started_at);
+        if self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
+            format!("Clients were affected for {}. ", format_exact_duration(seconds))
+        } else {
+            String::new()
         }
     }
 
@@ -102,6 +105,7 @@ impl Incident {
         let count_requests =
             |text: String| format!("{text} {}", choose_form(u8::from(text == "1"), "request", "requests"));
         let least = format_rounded_count(sum.least);
+
         match (sum.count(), sum.most()) {
             (Some(count), _) if sum.basis() == Basis::Measured => {
                 Some(count_requests(format_with_commas(count.round() as u64)))
@@ -116,7 +120,8 @@ impl Incident {
 
     /// Why the limits of the failed requests are wider than the times of the polls make them: a name for JSON, and a sentence.
     pub fn list_reasons_for_limits(&self) -> Vec<(&'static str, &'static str)> {
-        let (sum, is_unobserved) = (&self.harm.requests, !self.harm.unobserved.is_empty());
+        let sum = &self.harm.requests;
+        let is_unobserved = !self.harm.unobserved.is_empty();
         let all = [
             (
                 sum.has_scripts,
@@ -135,6 +140,7 @@ impl Incident {
             ),
             (is_unobserved, "not_observed", "Requests may have failed while the exporter saw nothing."),
         ];
+
         let reasons = all.into_iter().filter(|(applies, ..)| *applies && sum.count().is_none());
         reasons.map(|(_, name, sentence)| (name, sentence)).collect()
     }
@@ -170,8 +176,10 @@ impl Incident {
 
     /// The number of failed requests; `None` unless it is known to within a fifth.
     pub fn count_failed_requests(&self) -> Option<u64> {
-        let count = self.harm.requests.count().filter(|_| self.find_basis_of_requests() != Basis::Unknown);
-        count.map(|count| count.round() as u64)
+        if self.find_basis_of_requests() == Basis::Unknown {
+            return None;
+        }
+        self.harm.requests.count().map(|count| count.round() as u64)
     }
 
     /// The highest share of failing requests, and how it was found.
@@ -222,25 +230,26 @@ impl Incident {
     /// Its cause, and when clients were served again.
     pub fn describe_cause(&self, clock: WallClock) -> String {
         let cause = format!("{}.", self.name_cause());
-        let who = if self.harm.find_affected_clients().is_some() { "Clients" } else { "All slots" };
-        match self.harm.affected.filter(|_| self.is_end_known && self.harm.has_ended()) {
-            Some(period) => format!(
-                "{cause} {who} were served again at {} UTC.",
-                self.describe_moment(period.until, clock)
-            ),
-            None => cause,
+        let Some(period) = self.harm.affected else { return cause };
+        if !self.is_end_known || !self.harm.has_ended() {
+            return cause;
         }
+
+        let who = if self.harm.find_affected_clients().is_some() { "Clients" } else { "All slots" };
+        format!("{cause} {who} were served again at {} UTC.", self.describe_moment(period.until, clock))
     }
 
     /// A sentence about the time for which clients were affected, for a notification.
     pub(super) fn describe_affected_time(&self) -> String {
-        let (harm, basis) = (&self.harm, self.find_basis_of_time());
+        let harm = &self.harm;
+        let basis = self.find_basis_of_time();
         let is_partial = basis != Basis::Measured || !harm.has_ended();
         let time = format!(
             "{}{}",
             if is_partial { "at least " } else { "" },
             format_exact_duration(harm.affected_seconds)
         );
+
         match (harm.find_affected_clients(), harm.affected) {
             // The number would change in every poll.
             (_, Some(_)) if harm.is_ongoing() => {

@@ -112,12 +112,16 @@ pub fn answer(
     let Some(result) = result.filter(|result| !result.view.members.is_empty()) else {
         return Ok(StopAnswer::cannot_tell("no node of the cluster has replied yet"));
     };
+
     let Selection { members, unknown } = select_nodes(&result.view, names);
-    match (unknown.is_empty(), result.is_stale(now)) {
-        (false, _) => Err(unknown),
-        (true, true) => Ok(StopAnswer::cannot_tell("the last poll is too long ago")),
-        (true, false) => Ok(StopSimulation::new(result).stop(&members)),
+    if !unknown.is_empty() {
+        return Err(unknown);
     }
+    if result.is_stale(now) {
+        return Ok(StopAnswer::cannot_tell("the last poll is too long ago"));
+    }
+
+    Ok(StopSimulation::new(result).stop(&members))
 }
 
 /// Simulates that nodes of a cluster stop. A plan can simulate its steps before that.
@@ -150,11 +154,14 @@ impl<'a> StopSimulation<'a> {
         let stopped: BTreeSet<usize> = members.iter().copied().collect();
         let shards = self.shards.of_members(members);
         let mut answer = self.evaluate(&shards, &stopped);
+
         if answer.verdict() == Answer::No {
             let handovers = self.find_handovers(&shards, &stopped);
             let mut after = shards;
             for handover in &handovers {
-                after.iter_mut().for_each(|shard| shard.promote(handover.replica));
+                for shard in &mut after {
+                    shard.promote(handover.replica);
+                }
             }
             if !handovers.is_empty() && self.evaluate(&after, &stopped).verdict() == Answer::Yes {
                 answer.risks.extend(handovers.iter().flat_map(|handover| self.find_differences(handover)));
@@ -163,6 +170,7 @@ impl<'a> StopSimulation<'a> {
                 answer.risks.extend(self.find_weaknesses(members));
             }
         }
+
         answer.risks.extend(self.find_held_syncs(members));
         answer.risks.extend(self.find_other_own_addresses(members, &stopped));
         answer.nodes = stopped.iter().map(|index| Arc::clone(&self.member(*index).label)).collect();
@@ -245,10 +253,14 @@ impl<'a> StopSimulation<'a> {
         if answer.verdict() == Answer::CannotTell {
             return answer;
         }
-        shards.iter().for_each(|shard| self.evaluate_shard(shard, stopped, &mut answer));
+
+        for shard in shards {
+            self.evaluate_shard(shard, stopped, &mut answer);
+        }
         self.evaluate_quorum(shards, stopped, &mut answer);
         self.evaluate_migrations(stopped, &mut answer);
         self.evaluate_last_copies(stopped, &mut answer);
+
         for member in stopped.iter().map(|index| self.member(*index)).filter(|member| member.role.is_none()) {
             answer.unknown.push(format!("the role of {member} is not known"));
         }

@@ -57,6 +57,7 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
     if let Some(reason) = explain_missing_cluster(&result.view) {
         return RestartPlan { steps: Vec::new(), blocked: vec![StopAnswer::cannot_tell(reason)] };
     }
+
     let mut simulation = StopSimulation::new(result);
     let mut remaining: BTreeSet<usize> = members.iter().copied().collect();
     let mut plan = RestartPlan::default();
@@ -71,6 +72,7 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
             }
             continue;
         }
+
         let steps = plan.steps.len();
         for primary in &remaining {
             if let [handover] = &simulation.stop(&[*primary]).handovers[..] {
@@ -82,6 +84,7 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
             break;
         }
     }
+
     plan.blocked = remaining.iter().map(|member| simulation.stop(&[*member])).collect();
     plan
 }
@@ -97,7 +100,8 @@ const RESTART_SECONDS: u64 = 600;
 
 /// The nodes that can be restarted at the same time now: at most one per shard.
 fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>) -> Vec<usize> {
-    let (mut group, mut shards) = (Vec::new(), BTreeSet::new());
+    let mut group = Vec::new();
+    let mut shards = BTreeSet::new();
     // Owners of slots are never restarted as they are.
     for member in remaining.iter().filter(|member| !simulation.owns_slots(**member)) {
         let shard = simulation.primary_of(*member).unwrap_or(*member);
@@ -106,6 +110,7 @@ fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>)
             group.push(*member);
         }
     }
+
     if simulation.stop(&group).verdict() != Answer::Yes {
         group.truncate(1);
     }
@@ -139,7 +144,8 @@ pub fn limit_restart(primary: &Member) -> u64 {
 /// Plans the restart of those of these members whose server is older than a version. The others need no restart; where the
 /// version is not known, the plan says so.
 pub fn plan_restart_below(result: &PollResult, members: &[usize], version: &ServerVersion) -> RestartPlan {
-    let (mut older, mut unknown) = (Vec::new(), Vec::new());
+    let mut older = Vec::new();
+    let mut unknown = Vec::new();
     for index in members {
         let member = &result.view.members[*index];
         match member.server_version() {
@@ -151,6 +157,7 @@ pub fn plan_restart_below(result: &PollResult, members: &[usize], version: &Serv
             }),
         }
     }
+
     let mut plan = plan_restart(result, &older);
     plan.blocked.extend(unknown);
     plan

@@ -48,12 +48,14 @@ impl Completeness {
                     && node.cluster_number("cluster_slots_assigned") == Some(SLOT_COUNT.into())
             }),
         };
+
         let tables = nodes.iter().map(|node| (node, node.snapshot.cluster_nodes.as_ref().ok()));
         tables.map(|(node, reply)| Some(Self::from_table(node, &reply?.table, &others))).collect()
     }
 
     pub(super) fn find_worst<'a>(all: impl Iterator<Item = &'a Self> + Clone) -> Self {
-        let (rows, slots) = (all.clone().map(|it| &it.rows).max(), all.map(|it| &it.slots).max());
+        let rows = all.clone().map(|it| &it.rows).max();
+        let slots = all.map(|it| &it.slots).max();
         Self { rows: rows.cloned().unwrap_or_default(), slots: slots.cloned().unwrap_or_default() }
     }
 
@@ -71,6 +73,7 @@ impl Completeness {
             )),
             _ => judge_rows(node, table, others, assigned),
         };
+
         let has_all_slots = !has_overlap && (assigned == u32::from(SLOT_COUNT) || reported == Some(assigned));
         let rows = match (rows, node.table()) {
             (Certainty::Incomplete(why), Some(part)) => {
@@ -95,6 +98,7 @@ struct OtherReplies {
 fn judge_rows(node: &PastedNode, table: &NodeTable, others: &OtherReplies, assigned: u32) -> Certainty {
     let Some(part) = node.table() else { return Certainty::Unconfirmed };
     let count = part.entries().count();
+
     let why = match node.cluster_number("cluster_known_nodes") {
         _ if part.own_id().is_none() => "no line has the flag myself",
         Some(known) if known as usize > count => {

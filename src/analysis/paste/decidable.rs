@@ -53,9 +53,12 @@ pub(super) fn restrict(
             }
         }
     };
+
     if let CheckState::Firing(findings) = &mut state {
         // How many commands fail depends on a setting.
-        findings.iter_mut().for_each(|finding| finding.impact = None);
+        for finding in findings {
+            finding.impact = None;
+        }
     }
     state
 }
@@ -64,11 +67,14 @@ pub(super) fn restrict(
 /// of nodes is cut off or filtered.
 pub(super) fn is_inconclusive(result: &PollResult, may_lack_slots: bool, limits: &Limits) -> bool {
     let is_unknown = |result: &&CheckResult| matches!(result.state, CheckState::Unknown(_));
-    let is_full =
-        result.view.replying_nodes().any(|node| node.used_memory_share() > Some(limits.memory_used_ratio));
+    let is_full = result
+        .view
+        .replying_nodes()
+        .any(|node| node.used_memory_share().is_some_and(|share| share > limits.memory_used_ratio));
     let has_sign = |it: &CheckResult| {
         (it.check.is(&SLOTS_UNCOVERED) && may_lack_slots) || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
     };
+
     let results = result.check_results.iter();
     results.clone().all(|it| is_unknown(&it)) || results.filter(is_unknown).any(has_sign)
 }
@@ -98,8 +104,10 @@ fn restrict_table(
     TableResults { result, completeness }: &TableResults,
 ) -> CheckState {
     let own = result.check_results.iter().find(|it| it.check.is(check));
-    let (view, state) = (&*result.view, own.map_or(CheckState::Clear, |it| it.state.clone()));
+    let view = &*result.view;
+    let state = own.map_or(CheckState::Clear, |it| it.state.clone());
     let certainty = if reads == AllSlots { &completeness.slots } else { &completeness.rows };
+
     match reads {
         _ if check.is(&NODE_SUSPECTED) => find_suspected_nodes(view).or_unknown(describe_gap(certainty)),
         _ if check.is(&SLOTS_UNCOVERED) => restrict_uncovered_slots(state, view, certainty),
@@ -134,7 +142,9 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
 /// Slots of a failed owner are uncovered, whatever else is missing. The suspicion of single nodes is not enough.
 fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &Certainty) -> CheckState {
     let CheckState::Firing(findings) = state else { return add_doubt(state, certainty) };
-    let (mut failed, mut unassigned) = (Vec::new(), Vec::new());
+
+    let mut failed = Vec::new();
+    let mut unassigned = Vec::new();
     for finding in findings {
         let slots = finding.subject.slots.clone().unwrap_or_default();
         if !slots.is_disjoint(&view.coverage.unassigned) {
@@ -143,6 +153,7 @@ fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &C
             failed.push(finding);
         }
     }
+
     let unassigned = add_doubt(CheckState::from_findings(unassigned), certainty);
     if failed.is_empty() {
         return unassigned.or_unknown(Some("an owner is flagged as PFAIL, and may still serve its slots"));
@@ -163,6 +174,7 @@ fn find_suspected_nodes(view: &ClusterView) -> CheckState {
         if flags.is_empty() {
             continue;
         }
+
         let headline = format!(
             "Suspected {} {member}: {} no reply from it over the cluster bus.",
             member.role.map_or("node", |role| role.as_str()),

@@ -19,7 +19,7 @@ const LIMIT_FIELDS: [&str; 3] = ["maxmemory", "maxclients", "total_system_memory
 
 /// What all texts contain.
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct TextContents {
     pub(super) parts: Vec<Part>,
     pub(super) reports: Reports,
     pub(super) skipped: Vec<Skipped>,
@@ -29,29 +29,31 @@ pub(super) struct Found {
     entries: usize,
 }
 
-impl Found {
+impl TextContents {
     /// Adds the parts and the other lines of a text.
     pub(super) fn read_text(&mut self, text: PastedText) -> Result<(), PasteError> {
         let content = decode(text.bytes);
         let unfinished = find_unfinished_limit(&content).map(|key| (content.lines().count(), key));
-        let mut reader = Reader {
+        let mut reader = TextReader {
             text: replace_control_characters(&text.name).into(),
             file_name: build_name(&text.name).into(),
             max_skipped: MAX_SKIPPED.saturating_sub(self.skipped.len()),
             reports: std::mem::take(&mut self.reports),
-            ..Reader::default()
+            ..TextReader::default()
         };
+
         find_items(&content, |number, item| {
-            self.entries += usize::from(matches!(
-                item,
-                Item::Row(_) | Item::Field(..) | Item::FieldInSentence(..) | Item::Statement(_)
-            ));
+            if matches!(item, Item::Row(_) | Item::Field(..) | Item::FieldInSentence(..) | Item::Statement(_))
+            {
+                self.entries += 1;
+            }
             match item {
                 Item::Field(key, _) if unfinished == Some((number, &key)) => {
                     reader.skip(number, SkipReason::MayBeCutOff);
                 }
                 item => reader.add(number, item),
             }
+
             if self.check_limits(&reader).is_ok() {
                 ControlFlow::Continue(())
             } else {
@@ -60,16 +62,17 @@ impl Found {
         });
         self.check_limits(&reader)?;
         reader.end_text();
+
         if reader.parts.is_empty() && reader.reports.count == 0 {
             self.explanation = self.explanation.or_else(|| other_texts::explain(&content));
         }
         self.parts.append(&mut reader.parts);
         self.reports = reader.reports;
         self.skipped.append(&mut reader.skipped);
-        self.check_limits(&Reader::default())
+        self.check_limits(&TextReader::default())
     }
 
-    fn check_limits(&self, reader: &Reader) -> Result<(), PasteError> {
+    fn check_limits(&self, reader: &TextReader) -> Result<(), PasteError> {
         // The last part may still turn out to be no reply.
         let replies = self.parts.len()
             + self.reports.count
@@ -93,7 +96,7 @@ fn find_unfinished_limit(content: &str) -> Option<&'static str> {
 
 /// Reads one text. Empty lines and sentences divide it into pieces, and a piece joins the part before it if it fits.
 #[derive(Default)]
-struct Reader {
+struct TextReader {
     text: Arc<str>,
     file_name: Arc<str>,
     heading: Origin,
@@ -113,7 +116,7 @@ struct Reader {
     max_skipped: usize,
 }
 
-impl Reader {
+impl TextReader {
     fn add(&mut self, number: usize, item: Item) {
         if matches!(
             item,
@@ -125,6 +128,7 @@ impl Reader {
             self.end_report();
             self.is_last_report_open = false;
         }
+
         match item {
             Item::Statement(statement) => self.add_statement(number, statement),
             Item::Row(row) => self.add_row(number, row),
@@ -149,7 +153,8 @@ impl Reader {
             }
             Item::EndOfTable => {
                 if let Some(table) = self.find_open_table() {
-                    (table.kind, table.lines.last) = (ReplyKind::NodesConf, number);
+                    table.kind = ReplyKind::NodesConf;
+                    table.lines.last = number;
                 }
                 self.end_part();
             }
@@ -160,7 +165,8 @@ impl Reader {
                     self.end_part();
                 }
                 if origin.is_heading {
-                    (self.heading, self.command) = (origin, Origin::default());
+                    self.heading = origin;
+                    self.command = Origin::default();
                 } else {
                     self.command = origin;
                 }
@@ -190,7 +196,9 @@ impl Reader {
             let other = self.reports.add(report).map(Skipped::from);
             self.is_last_report_open = self.reports.best.as_ref().is_some_and(|best| best.lines == lines);
             self.skipped.extend(other);
-        } else if let Some(last) = self.reports.best.as_mut().filter(|_| self.is_last_report_open) {
+        } else if self.is_last_report_open
+            && let Some(last) = &mut self.reports.best
+        {
             last.take_errors(report);
         } else {
             self.skip_lines(report.lines, SkipReason::NotRecognised);
@@ -212,6 +220,7 @@ impl Reader {
         if !self.piece.as_ref().is_some_and(fits) {
             self.end_piece();
         }
+
         let piece = self.piece.get_or_insert_with(|| Part {
             kind,
             lines: Lines { text: Arc::clone(&self.text), first: number, last: number },
@@ -299,6 +308,7 @@ impl Reader {
 
     fn end_part(&mut self) {
         self.end_piece();
-        (self.is_last_part_open, self.is_after_gap) = (false, false);
+        self.is_last_part_open = false;
+        self.is_after_gap = false;
     }
 }

@@ -145,11 +145,7 @@ pub(super) static METRICS: &[Metric] = &[
         "voting_primaries_reachable",
         "Voting primaries in the largest group of reachable nodes that see each other as alive; absent if \
          only the exporter misses a quorum",
-        Cluster(|result| {
-            let (view, votes) = (&result.view, result.view.count_reachable_voting_primaries());
-            if_seen_now(result, votes)
-                .filter(|_| votes >= view.quorum() || !Votes::from_best_side(view).has_quorum())
-        }),
+        Cluster(count_reachable_votes),
     ),
     Metric::gauge(
         "quorum_size",
@@ -254,6 +250,18 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
+/// The voting primaries that the exporter reaches; `None` if they are too few, while the cluster itself has a quorum.
+fn count_reachable_votes(result: &PollResult) -> Option<SampleValue> {
+    let view = &result.view;
+    let votes = view.count_reachable_voting_primaries();
+    let sample = if_seen_now(result, votes)?;
+
+    if votes < view.quorum() && Votes::from_best_side(view).has_quorum() {
+        return None;
+    }
+    Some(sample)
+}
+
 /// A value of the topology, which stays as it was last seen while no node replies.
 fn if_ever_seen(result: &PollResult, value: usize) -> Option<SampleValue> {
     (result.view.reference_table.is_some() || result.view.has_reply()).then(|| value.into())
@@ -266,7 +274,10 @@ pub(super) fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) ->
 
 /// A count of what any node can report. Like a clear check, a 0 needs the replies of a majority.
 fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
-    if_seen_now(result, count).filter(|_| count > 0 || result.has_majority)
+    if count == 0 && !result.has_majority {
+        return None;
+    }
+    if_seen_now(result, count)
 }
 
 /// Emits a value of each pair of nodes between which slots move.

@@ -17,9 +17,9 @@ const MAX_SAMPLES_PER_NODE: usize = 2048;
 /// What happens to samples of a node that have the same labels as an earlier one, or that exceed [`MAX_SAMPLES_PER_NODE`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Duplicates {
-    /// For the exposition.
+    /// They are left out, as the reply to a scrape requires.
     Dropped,
-    /// For a hash. The search for them would take longer than the hash itself.
+    /// They stay. For a hash of the samples, the search for duplicates would take longer than the hash itself.
     Kept,
 }
 
@@ -44,6 +44,7 @@ impl ClusterSamples {
         let result = result.with_stale_checks_unknown(now.monotonic);
         let cluster_labels = CommonLabels::from_cluster(&result.cluster);
         let is_stale = result.is_stale(now.monotonic);
+
         let members = if is_stale { &[][..] } else { &result.view.members };
         let members = members.iter().enumerate().filter(|(_, member)| member.owns_label);
         let nodes: Vec<_> =
@@ -63,6 +64,7 @@ impl ClusterSamples {
                 values[position] = Some(value);
             }
         }
+
         Self { result, now, is_stale, cluster_labels, nodes, node_values }
     }
 
@@ -81,28 +83,30 @@ impl ClusterSamples {
         {
             return;
         }
+
         let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
-        let value = match metric.source {
-            SampleSource::Cluster(read) => read(&self.result),
+        match metric.source {
+            SampleSource::Cluster(read) => {
+                if let Some(value) = read(&self.result) {
+                    emit(&labels, value);
+                }
+            }
             SampleSource::ClusterTime(read) => {
-                read(&self.result).map(|at| self.now.to_wall_time(at).as_seconds().into())
+                if let Some(at) = read(&self.result) {
+                    emit(&labels, self.now.to_wall_time(at).as_seconds().into());
+                }
             }
             SampleSource::ClusterBy(_, read) => {
-                return read(&self.result, &mut |extra, value| {
-                    emit(&SampleLabels { extra, ..labels }, value);
-                });
+                read(&self.result, &mut |extra, value| emit(&SampleLabels { extra, ..labels }, value));
             }
             SampleSource::KnownNodeBy(..) | SampleSource::NodeBy(..) => {
                 self.emit_labelled_values(metric.source, duplicates, emit);
-                return self.emit_seeds(metric, emit);
+                self.emit_seeds(metric, emit);
             }
             _ => {
                 self.emit_node_values(row, emit);
-                return self.emit_seeds(metric, emit);
+                self.emit_seeds(metric, emit);
             }
-        };
-        if let Some(value) = value {
-            emit(&labels, value);
         }
     }
 
@@ -125,7 +129,11 @@ impl ClusterSamples {
             emitted.clear();
             let member = &self.result.view.members[*index];
             read_labelled_values(source, &self.result, member, &mut |extra, value| {
-                if duplicates == Duplicates::Kept || add_new_labels(&mut emitted, extra) {
+                let is_emitted = match duplicates {
+                    Duplicates::Kept => true,
+                    Duplicates::Dropped => add_new_labels(&mut emitted, extra),
+                };
+                if is_emitted {
                     emit(&SampleLabels { common, extra }, value);
                 }
             });
@@ -145,9 +153,14 @@ impl ClusterSamples {
 
 /// Adds the hash of the labels to the sorted hashes of a node. Returns false if it is among them, or if they are too many.
 fn add_new_labels(emitted: &mut Vec<u64>, labels: &[(&str, &str)]) -> bool {
+    if emitted.len() >= MAX_SAMPLES_PER_NODE {
+        return false;
+    }
+
     let hash = hash_label_values(labels);
-    let position = emitted.binary_search(&hash).err().filter(|_| emitted.len() < MAX_SAMPLES_PER_NODE);
-    position.map(|position| emitted.insert(position, hash)).is_some()
+    let Err(position) = emitted.binary_search(&hash) else { return false };
+    emitted.insert(position, hash);
+    true
 }
 
 /// A source with a single value per node.
@@ -165,7 +178,9 @@ fn list_readable_sources(sources: &[(usize, SampleSource)], layout: Option<&Info
         match source {
             SampleSource::Info(field, _) | SampleSource::InfoEquals(field, _) => {
                 let line = layout.and_then(|layout| layout.find_line(field));
-                readable.extend(line.is_some().then_some(NodeSource { row, source, line }));
+                if line.is_some() {
+                    readable.push(NodeSource { row, source, line });
+                }
             }
             SampleSource::KnownNode(_) | SampleSource::Node(_) | SampleSource::ClusterInfo(..) => {
                 readable.push(NodeSource { row, source, line: None });
@@ -173,6 +188,7 @@ fn list_readable_sources(sources: &[(usize, SampleSource)], layout: Option<&Info
             _ => {}
         }
     }
+
     readable
 }
 

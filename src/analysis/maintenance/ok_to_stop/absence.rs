@@ -28,17 +28,20 @@ impl StopSimulation<'_> {
         if shard.slots.is_empty() {
             return;
         }
+
         let members = &self.context.view.members;
         let primary = &members[shard.primary];
         let (stopped_replicas, replicas): (Vec<usize>, Vec<usize>) =
             shard.replicas.iter().partition(|replica| stopped.contains(replica));
-        let (mut candidates, mut blocked) = (Vec::new(), Vec::new());
+        let mut candidates = Vec::new();
+        let mut blocked = Vec::new();
         for replica in &replicas {
             match self.promotion_blocker(*replica) {
                 None => candidates.push(&members[*replica]),
                 Some(why) => blocked.push((&members[*replica], why)),
             }
         }
+
         if stopped.contains(&shard.primary) {
             answer.reasons.push(match candidates.first() {
                 Some(candidate) => self.failover_needed(shard, primary, candidate),
@@ -46,6 +49,7 @@ impl StopSimulation<'_> {
             });
             return;
         }
+
         let connected = replicas.iter().filter(|replica| self.is_connected(**replica)).count();
         answer.reasons.extend(self.writes_refused(primary, connected));
         if !stopped_replicas.is_empty() && requires_unknown_replicas(primary) {
@@ -53,11 +57,13 @@ impl StopSimulation<'_> {
                 "whether {primary} would accept writes: it has min-replicas-to-write, and does not report the value"
             ));
         }
+
         let mut promotions =
             stopped_replicas.iter().map(|replica| check_promotion(self.context.view, &members[*replica]));
         if !candidates.is_empty() || promotions.all(|promotion| matches!(promotion, Promotion::Blocked(_))) {
             return;
         }
+
         if self.restarted.contains(&shard.primary) {
             answer.risks.push(no_candidate_left(shard, primary));
         } else if self.context.view.is_flagged(primary) {
@@ -115,6 +121,7 @@ impl StopSimulation<'_> {
         let summary = format!(
             "Slots {slots} have no owner until {candidate} is promoted. That takes longer than cluster-node-timeout{shown}."
         );
+
         let lag = self
             .context
             .view
@@ -166,12 +173,15 @@ impl StopSimulation<'_> {
         if lost.is_empty() {
             return;
         }
+
         let stopped =
             view.members.iter().filter(|node| !node.slots.is_disjoint(&lost) && self.votes.contains(node.id));
-        let (left, quorum) = (self.votes.count() - stopped.count(), self.votes.count_needed());
+        let left = self.votes.count() - stopped.count();
+        let quorum = self.votes.count_needed();
         if left == self.votes.count() || left >= quorum {
             return;
         }
+
         let all = view.voting_primaries().count();
         let summary = format!(
             "Quorum lost: {left} of {} would remain, and a failover needs the {} of {quorum}.",
@@ -191,11 +201,14 @@ impl StopSimulation<'_> {
         if primaries.clone().next().is_none() {
             return;
         }
+
         for migration in &self.context.history.migrations {
-            let (source, target) = (migration.source, migration.target);
+            let source = migration.source;
+            let target = migration.target;
             if let Some(end) = primaries.clone().find(|end| source == Some(end.id) || target == Some(end.id))
             {
-                let (source, target) = (self.context.end_label(source), self.context.end_label(target));
+                let source = self.context.end_label(source);
+                let target = self.context.end_label(target);
                 let slots = &migration.slots;
                 let shown = if slots.is_empty() { String::new() } else { format!(" {slots}") };
                 let summary = format!("Slot migration open: slots{shown} move from {source} to {target}.");
@@ -217,17 +230,20 @@ impl StopSimulation<'_> {
     }
 
     fn find_handover(&self, shard: &ShardRoles, stopped: &BTreeSet<usize>) -> Option<Handover> {
-        let (view, members) = (&self.context.view, &self.context.view.members);
+        let view = &self.context.view;
+        let members = &self.context.view.members;
         let primary = &members[shard.primary];
         let is_working = primary.is_up() && !view.is_flagged(primary);
         if !is_working && !self.restarted.contains(&shard.primary) {
             return None;
         }
+
         // A plan may have changed the roles, so the replicas are those of the simulation.
         let running = shard.replicas.iter().copied().filter(|replica| !stopped.contains(replica));
         let ready = running.filter(|replica| self.can_take_over(*replica)).map(|replica| &members[replica]);
         let member = *rank_for_handover(ready, |replica| find_lag(&self.context, replica)).first()?;
         let replica = view.index_of(member.id)?;
+
         Some(Handover {
             from: Arc::clone(&primary.label),
             to: Arc::clone(&member.label),
@@ -239,7 +255,8 @@ impl StopSimulation<'_> {
 
     /// Whether a replica may get a handover. One that the plan has restarted has caught up. Migrations are a reason of their own.
     fn can_take_over(&self, replica: usize) -> bool {
-        let (view, member) = (self.context.view, self.member(replica));
+        let view = self.context.view;
+        let member = self.member(replica);
         match find_handover_obstacle(view, member, &[], find_lag(&self.context, member)) {
             Some(HandoverObstacle::NotReady(_)) => self.restarted.contains(&replica) || member.owns_slots(),
             obstacle => obstacle.is_none(),

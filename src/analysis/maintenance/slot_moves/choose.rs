@@ -54,6 +54,7 @@ pub(super) fn plan_batches(
         }
         Goal::Even(_) => None,
     };
+
     let mean = before.iter().map(|node| node.total().get(measure)).sum::<f64>() / before.len().max(1) as f64;
     if mean <= 0.0 {
         return Err(format!("no primary has any {}, so there is nothing to even out", measure.as_str()));
@@ -61,6 +62,7 @@ pub(super) fn plan_batches(
     if drained.is_some() && before.len() < 2 {
         return Err("there is no other primary that could take the slots".to_owned());
     }
+
     let is_source: Vec<bool> = before
         .iter()
         .enumerate()
@@ -78,6 +80,7 @@ pub(super) fn plan_batches(
         refused: None,
         is_limited: false,
     };
+
     let mut batches = Vec::new();
     if drained.is_some() || planner.is_uneven(mean) {
         while let Some(batch) = planner.next_batch(mean) {
@@ -87,6 +90,7 @@ pub(super) fn plan_batches(
             }
         }
     }
+
     let obstacle = planner.describe_obstacle(mean);
     let after = planner.nodes;
     Ok(MovePlan {
@@ -156,6 +160,7 @@ impl Planner<'_> {
             self.nodes.iter().map(|node| node.memory.batch_limit(self.limits)).collect();
         let mut batch: Vec<Move> = Vec::new();
         self.is_limited = false;
+
         // Slots cannot be divided: what one transfer has too little or too much is made up for by the next, which has the same
         // source or the same target.
         let mut carried = 0.0;
@@ -166,6 +171,7 @@ impl Planner<'_> {
             self.is_limited |= choice.refused.is_some();
             let is_rounding = choice.refused.is_none() && choice.left.abs() <= self.mean_of_slots();
             carried = if is_rounding { choice.left } else { 0.0 };
+
             if !choice.slots.is_empty() {
                 let slot_move = self.move_slots(&transfer, choice.slots);
                 limits[transfer.target] -= slot_move.load.bytes;
@@ -198,18 +204,23 @@ impl Planner<'_> {
 
     /// How much must move between which nodes.
     fn find_transfers(&self, mean: f64) -> Vec<Transfer> {
-        let (mut sources, mut targets) = (self.find_amounts(true, mean), self.find_amounts(false, mean));
+        let mut sources = self.find_amounts(true, mean);
+        let mut targets = self.find_amounts(false, mean);
+
         let mut transfers = Vec::new();
-        while let (Some(source), Some(target)) = (sources.last_mut(), targets.last_mut()) {
-            let amount = source.1.min(target.1);
-            let staying = self.find_oversized_slot(source.0, mean).map(|(slot, _)| slot);
-            transfers.push(Transfer { source: source.0, target: target.0, amount, staying });
+        while let Some((source, surplus)) = sources.last_mut()
+            && let Some((target, shortfall)) = targets.last_mut()
+        {
+            let amount = surplus.min(*shortfall);
+            let staying = self.find_oversized_slot(*source, mean).map(|(slot, _)| slot);
+            transfers.push(Transfer { source: *source, target: *target, amount, staying });
+
             // The node with the larger difference is also part of the next transfer.
-            if source.1 > target.1 {
-                source.1 -= amount;
+            if *surplus > *shortfall {
+                *surplus -= amount;
                 targets.pop();
             } else {
-                target.1 -= amount;
+                *shortfall -= amount;
                 sources.pop();
             }
         }
@@ -221,15 +232,17 @@ impl Planner<'_> {
         let level = if self.drained.is_some() { self.level_after_drain() } else { mean };
         let mut amounts = Vec::new();
         for index in self.is_source.iter().positions(|is_source| *is_source == of_sources) {
-            let amount = match of_sources {
-                true if self.drained == Some(index) => self.load(index),
-                true if self.is_dominated(index, mean) => continue,
-                true => self.load(index) - level,
-                false if self.is_full[index] => continue,
-                false => level - self.load(index),
-            };
-            amounts.push((index, amount));
+            if of_sources {
+                if self.drained == Some(index) {
+                    amounts.push((index, self.load(index)));
+                } else if !self.is_dominated(index, mean) {
+                    amounts.push((index, self.load(index) - level));
+                }
+            } else if !self.is_full[index] {
+                amounts.push((index, level - self.load(index)));
+            }
         }
+
         amounts.retain(|(_, amount)| *amount > 0.0);
         amounts.sort_by(|one, other| one.1.total_cmp(&other.1));
         merge_small_amounts(amounts, self.mean_of_slots().max(mean * TOLERANCE / 2.0))
@@ -240,6 +253,7 @@ impl Planner<'_> {
         let targets = (0..self.nodes.len()).filter(|index| !self.is_source[*index] && !self.is_full[*index]);
         let mut loads: Vec<f64> = targets.map(|index| self.load(index)).collect();
         loads.sort_by(f64::total_cmp);
+
         let mut sum = self.drained.map_or(0.0, |drained| self.load(drained));
         let mut level = 0.0;
         for (count, load) in (1..).zip(&loads) {
@@ -262,15 +276,20 @@ impl Planner<'_> {
             let heavy = (HEAVY_FACTOR * mean).max(HEAVY_RATIO * total);
             // Heavy slots by load, then those of average load, then light ones, both in the order of their numbers.
             candidates.sort_by(|(_, one), (_, other)| {
-                let (one, other) = (one.get(self.measure), other.get(self.measure));
-                match one > heavy || other > heavy {
-                    true => other.total_cmp(&one),
-                    false => (other >= mean / 2.0).cmp(&(one >= mean / 2.0)),
+                let one = one.get(self.measure);
+                let other = other.get(self.measure);
+                if one > heavy || other > heavy {
+                    other.total_cmp(&one)
+                } else {
+                    (other >= mean / 2.0).cmp(&(one >= mean / 2.0))
                 }
             });
         }
-        let (mut left, mut bytes) = (transfer.amount, 0.0);
-        let (mut slots, mut refused) = (SlotSet::new(), None);
+
+        let mut left = transfer.amount;
+        let mut bytes = 0.0;
+        let mut slots = SlotSet::new();
+        let mut refused = None;
         // Slots without load move only if they are in the way of one that has some.
         let mut without_load = Vec::new();
         for (slot, load) in candidates {
@@ -282,6 +301,7 @@ impl Planner<'_> {
                 }
                 continue;
             }
+
             let fits = bytes + load.bytes <= max_bytes;
             // Taking it must bring both nodes closer to their share.
             let is_useful = left >= amount / 2.0 && left > 0.0 && transfer.staying != Some(*slot);
@@ -293,6 +313,7 @@ impl Planner<'_> {
                 bytes += load.bytes;
                 continue;
             }
+
             if is_useful {
                 refused = refused.or(Some((*slot, load.bytes)));
             }
@@ -300,6 +321,7 @@ impl Planner<'_> {
                 break;
             }
         }
+
         Choice { slots, left, refused }
     }
 
@@ -325,6 +347,7 @@ impl Planner<'_> {
         if is_reached {
             return None;
         }
+
         let full = (0..self.nodes.len()).filter(|index| self.is_full[*index] && !self.is_source[*index]);
         let full = full.map(|index| &*self.nodes[index].label).collect_vec();
         if !full.is_empty() {
@@ -339,11 +362,13 @@ impl Planner<'_> {
                 self.limits.migration_target_memory_ratio * 100.0
             ));
         }
-        let heaviest = self.nodes.iter().flat_map(|node| node.slots.iter().map(move |slot| (node, slot)));
-        let heaviest = heaviest
-            .max_by(|one, other| one.1.1.get(self.measure).total_cmp(&other.1.1.get(self.measure)))?;
-        let (node, (slot, load)) = heaviest;
-        let share = load.get(self.measure) / mean * 100.0;
+
+        let slots = self
+            .nodes
+            .iter()
+            .flat_map(|node| node.slots.iter().map(move |(slot, load)| (node, slot, load.get(self.measure))));
+        let (node, slot, highest_load) = slots.max_by(|(.., one), (.., other)| one.total_cmp(other))?;
+        let share = highest_load / mean * 100.0;
         Some(format!(
             "slots cannot be divided: slot {slot} of {} alone has {share:.0} % of a node's even share",
             node.label
@@ -356,10 +381,12 @@ impl Planner<'_> {
 fn merge_small_amounts(mut nodes: Vec<(usize, f64)>, unit: f64) -> Vec<(usize, f64)> {
     let mut small: Vec<_> = nodes.extract_if(.., |(_, amount)| *amount < unit / 2.0).collect();
     let mut rest: f64 = small.iter().map(|(_, amount)| amount).sum();
-    while let Some((node, _)) = small.pop().filter(|_| rest >= unit / 2.0) {
+    while rest >= unit / 2.0 {
+        let Some((node, _)) = small.pop() else { break };
         nodes.insert(0, (node, unit.min(rest)));
         rest -= unit.min(rest);
     }
+
     if let Some((_, largest)) = nodes.last_mut() {
         *largest += rest;
     }

@@ -41,6 +41,7 @@ pub(in crate::paste) fn add_results(
             }
             _ => None,
         };
+
         if let Some(findings) = findings {
             let findings = findings.into_iter().map(|finding| finding.in_situation(situation::NO_SITUATION));
             result.state =
@@ -87,10 +88,16 @@ fn find_several_owners(report: &Report) -> Decision {
 
 fn find_uncovered_slots(report: &Report) -> Decision {
     let missing = SlotSet::all().difference(&SlotSet::union_of(list_owners(report).map(|(_, slots)| slots)));
-    if report.is_covered.or(missing.is_empty().then_some(true))? {
+    let is_covered = match report.is_covered {
+        Some(is_covered) => is_covered,
+        None if missing.is_empty() => true,
+        None => return None,
+    };
+    if is_covered {
         return Some(Vec::new());
     }
-    let missing = missing.non_empty().filter(|_| report.has_all_nodes());
+
+    let missing = if report.has_all_nodes() { missing.non_empty() } else { None };
     let headline = match &missing {
         Some(slots) => {
             format!("{} uncovered ({:.1} %).", format_count(slots.len(), "slot"), slots.share() * 100.0)
@@ -109,13 +116,14 @@ fn find_uncovered_slots(report: &Report) -> Decision {
             orphans.iter().join(", ")
         );
     }
-    details += match report.unreachable.is_empty() {
-        true if report.has_all_nodes() && report.nodes.len() == 1 => " The node knows no other working node.",
-        true => " There is no owner, or the owner is flagged as FAIL.",
-        false => {
-            " The owner may be a node that redis-cli did not reach. If only redis-cli is cut off from it, clients are not affected."
-        }
+    details += if !report.unreachable.is_empty() {
+        " The owner may be a node that redis-cli did not reach. If only redis-cli is cut off from it, clients are not affected."
+    } else if report.has_all_nodes() && report.nodes.len() == 1 {
+        " The node knows no other working node."
+    } else {
+        " There is no owner, or the owner is flagged as FAIL."
     };
+
     let subject = Subject { slots: missing.clone(), ..Subject::cluster() };
     let finding =
         Finding::new(subject, headline).with_details(details).with_optional_evidence("slots", missing);
@@ -125,26 +133,40 @@ fn find_uncovered_slots(report: &Report) -> Decision {
 
 /// The replicas whose primary is missing: by the warnings of redis-cli, and by its list of nodes if that is whole.
 fn list_orphans(report: &Report) -> Vec<&Address> {
-    let ids: BTreeSet<&String> = report.nodes.iter().map(|node| &node.id).collect();
-    let listed = report.nodes.iter().filter(|node| node.primary.as_ref().is_some_and(|id| !ids.contains(id)));
-    let listed = listed.filter(|_| report.has_all_nodes()).map(|node| &node.address);
-    listed.chain(&report.orphans).sorted().dedup().collect()
+    let mut orphans = Vec::new();
+    if report.has_all_nodes() {
+        let ids: BTreeSet<&String> = report.nodes.iter().map(|node| &node.id).collect();
+        let listed =
+            report.nodes.iter().filter(|node| node.primary.as_ref().is_some_and(|id| !ids.contains(id)));
+        orphans.extend(listed.map(|node| &node.address));
+    }
+
+    orphans.extend(&report.orphans);
+    orphans.sort();
+    orphans.dedup();
+    orphans
 }
 
 /// A node that redis-cli has not reached may claim slots, too, so a report with such a node cannot rule a split brain out.
 fn find_split_brain(report: &Report) -> Decision {
-    let (mut claimed, mut shared) = (SlotSet::new(), SlotSet::new());
+    let mut claimed = SlotSet::new();
+    let mut shared = SlotSet::new();
     let mut ids = BTreeSet::new();
-    for (_, slots) in list_owners(report).filter(|(node, _)| ids.insert((&node.id, &node.address))) {
+    for (node, slots) in list_owners(report) {
+        let is_new = ids.insert((&node.id, &node.address));
+        if !is_new {
+            continue;
+        }
         shared = shared.union(&claimed.intersection(slots));
         claimed = claimed.union(slots);
     }
+
     if shared.is_empty() {
-        return (report.do_nodes_agree == Some(true)
-            && report.unreachable.is_empty()
-            && report.has_all_nodes())
-        .then(Vec::new);
+        let is_ruled_out =
+            report.do_nodes_agree == Some(true) && report.unreachable.is_empty() && report.has_all_nodes();
+        return if is_ruled_out { Some(Vec::new()) } else { None };
     }
+
     let claiming = list_owners(report).filter(|(_, slots)| !slots.is_disjoint(&shared));
     let claiming = claiming.map(|(node, _)| &node.address).collect_vec();
     let headline = format!("Split brain: several primaries claim {}.", format_count(shared.len(), "slot"));
@@ -195,12 +217,14 @@ fn find_open_slots(report: &Report) -> Decision {
         let own = states.clone().filter(|((is_importing, _), _)| *is_importing == wanted);
         EvidenceValue::map(own.map(|((_, address), slots)| (address, slots.clone())))
     });
+
     let slots = if open.is_empty() { String::new() } else { format!("Open slots: {open}. ") };
     let headline = "A slot migration has begun and has not ended.";
     let details = format!(
         "{slots}The migration has stalled, unless a resharding is running. Then a second run of redis-cli shows \
          other slots."
     );
+
     let subject = Subject {
         slots: open.non_empty(),
         ..Subject::nodes(states.map(|((_, address), _)| address).sorted().dedup())
@@ -218,6 +242,7 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
     if !report.has_all_nodes() {
         return None;
     }
+
     let has_replicas = report.nodes.iter().any(|node| !node.is_primary || node.replicas > 0);
     let wanted = wanted.unwrap_or(has_replicas.into());
     let mut findings = Vec::new();
@@ -227,6 +252,7 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
         if replicas >= wanted {
             continue;
         }
+
         let headline = format!(
             "redis-cli has found {} of primary {}, expected at least {wanted}.",
             format_count(replicas, "replica"),
@@ -237,6 +263,7 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
             finding.with_evidence("wanted", Count(wanted as u64)).with_evidence("slots", slots.clone()),
         );
     }
+
     // The nodes that were not reached may be all replicas of the cluster.
     (wanted > 0 || report.unreachable.is_empty()).then_some(findings)
 }

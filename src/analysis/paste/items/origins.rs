@@ -69,10 +69,14 @@ pub(super) fn find_origin(words: &[&str]) -> Option<Origin> {
     if prompt.is_none() && !is_command && !is_heading(words) {
         return None;
     }
-    let address = prompt.clone().or_else(|| match is_command {
-        true => find_address_in_flags(words),
-        false => words.iter().find_map(|word| find_address_in_heading(word)),
-    });
+
+    let address = if prompt.is_some() {
+        prompt.clone()
+    } else if is_command {
+        find_address_in_flags(words)
+    } else {
+        words.iter().find_map(|word| find_address_in_heading(word))
+    };
     Some(Origin {
         name: build_name(&words.iter().filter(|word| !OUTPUT_FLAGS.contains(word)).join(" ")).into(),
         address,
@@ -117,7 +121,8 @@ fn find_address_in_flags(words: &[&str]) -> Option<Address> {
     // A line with several commands is followed by the replies of several nodes.
     let client = words.iter().positions(|word| word.contains("-cli")).exactly_one().ok()?;
     let value = |flag: &str| words[client..].windows(2).find(|pair| pair[0] == flag).map(|pair| pair[1]);
-    let (host, port) = (value("-h"), value("-p"));
+    let host = value("-h");
+    let port = value("-p");
     host.or(port)?;
     parse_address(&format!("{}:{}", host.unwrap_or("127.0.0.1"), port.unwrap_or("6379")))
 }

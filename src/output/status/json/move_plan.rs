@@ -21,7 +21,9 @@ pub fn render_json(cluster: &str, plan: &MovePlan) -> Json {
             "commands": commands,
         })
     });
-    let (assumed, doubt) = (plan.assumed_goal(), find_doubt(plan));
+
+    let assumed = plan.assumed_goal();
+    let doubt = find_doubt(plan);
     json!({
         "version": 1,
         "cluster": cluster,
@@ -65,7 +67,13 @@ fn move_to_json(plan: &MovePlan, slot_move: &Move) -> Json {
 
 /// Why the plan cannot promise its goal; `None` if it can.
 fn find_doubt(plan: &MovePlan) -> Option<String> {
-    let assumed = plan.assumed_goal().filter(|_| !plan.batches.is_empty());
-    let doubt = assumed.map(|measure| format!("there is no measurement of {} per slot", measure.as_str()));
-    plan.obstacle.clone().or(doubt)
+    if let Some(obstacle) = &plan.obstacle {
+        return Some(obstacle.clone());
+    }
+    if plan.batches.is_empty() {
+        return None;
+    }
+
+    let assumed = plan.assumed_goal()?;
+    Some(format!("there is no measurement of {} per slot", assumed.as_str()))
 }

@@ -13,13 +13,17 @@ pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String 
     let steps = series.map_or(0, ShardSeries::count_steps);
     let start =
         Json::from(series.map(|series| status.now.to_wall_time(series.find_start(steps)).as_seconds()));
-    let (name, stale) = (Json::from(status.name), status.is_stale());
+    let name = Json::from(status.name);
+    let stale = status.is_stale();
+
     let mut text = format!(
         r#"{{"version":{version},"name":{name},"stale":{stale},"start":{start},"step_seconds":{STEP_SECONDS},"shards":["#
     );
     if let Some(result) = status.result {
         for (index, row) in list_rows(result, &group_by_shard(&result.view), steps).iter().enumerate() {
-            text.push_str(if index > 0 { "," } else { "" });
+            if index > 0 {
+                text.push(',');
+            }
             text.push_str(&row_to_json(row).to_string());
         }
     }
@@ -39,6 +43,7 @@ fn row_to_json(row: &ShardRow<'_>) -> Json {
         "commands": commands.collect::<Json>(),
         "history": { "up": row.points.iter().map(|point| point.is_up()).collect::<Json>() },
     });
+
     for figure in Figure::ALL {
         let key = match figure {
             Figure::Requests => "requests_per_second",

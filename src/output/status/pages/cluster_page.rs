@@ -30,6 +30,7 @@ pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
             }
         },
     };
+
     let refresh = Some(status.refresh_seconds().unwrap_or(1.0));
     Page {
         title: &title,
@@ -44,9 +45,11 @@ pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
 fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let api = format!("/api/v1/clusters/{}", encode_path_segment(status.name));
     let causes = Causes::new(&result.check_results, &result.view);
-    let (roots, shards) = (causes.group(), group_by_shard(&result.view));
+    let roots = causes.group();
+    let shards = group_by_shard(&result.view);
     let problems = causes.list_problems();
     let headline = Headline::new(result, &problems);
+
     html! {
         (render_verdict(status, result, &headline, problems.len()))
         (findings::render_section(&causes, &roots, &headline, result, &api, status.now))
@@ -73,6 +76,8 @@ fn render_verdict(
 ) -> Markup {
     let others = headline.count_others(problems);
     let verdict = status.verdict();
+    let impact = if status.is_stale() { None } else { impact::format_impact(result) };
+
     html! {
         section.verdict.(verdict_class(verdict)) #verdict {
             h1 { (render_badge(verdict)) " " (render_name(status.name)) }
@@ -83,7 +88,7 @@ fn render_verdict(
             @if let Headline::Finding(finding) = headline {
                 @if !finding.details().is_empty() { p { bdi { (truncate(finding.details())) } } }
             }
-            @if let Some(impact) = impact::format_impact(result).filter(|_| !status.is_stale()) {
+            @if let Some(impact) = impact {
                 p.bad { (impact) "." }
             }
             @if let Headline::Finding(finding) = headline { (render_changes(&finding.changes)) }
@@ -114,9 +119,13 @@ fn render_overview(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
 
 /// Key figures of the cluster; those that indicate a problem are highlighted.
 fn render_key_figures(result: &PollResult) -> Markup {
-    let (view, coverage) = (&result.view, &result.view.coverage);
-    let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
-    let (votes, quorum) = (view.count_reachable_voting_primaries(), view.quorum());
+    let view = &result.view;
+    let coverage = &result.view.coverage;
+    let reachable = view.count_reachable();
+    let known = view.members.len().max(view.failed_seeds.len());
+    let votes = view.count_reachable_voting_primaries();
+    let quorum = view.quorum();
+
     let shards = view.count_shards();
     let migrating: u32 = result.history.migrations.iter().map(|migration| migration.slots.len().max(1)).sum();
     let partitions = match view.partitions.len() {
@@ -124,6 +133,7 @@ fn render_key_figures(result: &PollResult) -> Markup {
         1 => "none seen".to_owned(),
         groups => groups.to_string(),
     };
+
     html! {
         dl.facts {
             (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))

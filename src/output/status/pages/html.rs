@@ -137,7 +137,8 @@ pub(super) fn render_time_ago(at: MonotonicTime, now: Now) -> Markup {
 
 /// Renders how long something has lasted: `for 5 s`, with its start in UTC as tooltip.
 pub(super) fn render_duration(since: MonotonicTime, now: Now) -> Markup {
-    let (age, utc) = (now.monotonic.seconds_since(since).max(0.0), now.to_wall_time(since).to_rfc3339());
+    let age = now.monotonic.seconds_since(since).max(0.0);
+    let utc = now.to_wall_time(since).to_rfc3339();
     html! { "for " time datetime=(utc) title=(utc) { (format_seconds(age)) } }
 }
 
@@ -148,7 +149,9 @@ pub(super) fn render_tick() -> Markup {
 
 /// Renders a command line with a copy button. It is never truncated, because half a command may do something else.
 pub(super) fn render_command(line: &str) -> Markup {
-    let (line, length) = (replace_control_characters(line), line.chars().count());
+    let length = line.chars().count();
+    let line = replace_control_characters(line);
+
     html! {
         @if length > MAX_COMMAND_LENGTH {
             p.quiet { "Command of " (length) " characters: too long to show, see the JSON API." }

@@ -30,6 +30,7 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
         write!(out, ", not measured per slot: this plan {assumption}.\n{}", measure.how_to_measure())?;
     }
     writeln!(out, "\n")?;
+
     write_table(out, plan)?;
     if !plan.batches.is_empty() && !plan.unmeasured.is_empty() {
         writeln!(
@@ -37,6 +38,7 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
             "  {UNKNOWN} stands for a load that is not measured per slot (see `cluster-slot-stats-enabled`)."
         )?;
     }
+
     let moved = plan.moved();
     if plan.batches.is_empty() {
         writeln!(
@@ -45,7 +47,8 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
             if plan.obstacle.is_none() { "No slot has to move." } else { "No slot moves." }
         )?;
     } else {
-        let (slots, bytes) = (format_count(moved.slots, "slot"), format_moved_bytes(plan, &moved));
+        let slots = format_count(moved.slots, "slot");
+        let bytes = format_moved_bytes(plan, &moved);
         let verb = choose_form(moved.slots, "moves", "move");
         let batches = match plan.batches.len() {
             1 => "one batch".to_owned(),
@@ -57,25 +60,30 @@ fn write_plan(out: &mut String, cluster: &str, plan: &MovePlan, view: &ClusterVi
         });
         writeln!(out, "\n{slots} with {bytes} {verb} in {batches}{}.", duration.unwrap_or_default())?;
     }
+
     if let Some(obstacle) = &plan.obstacle {
         writeln!(out, "The goal is not reached: {obstacle}.")?;
     }
     if let Some(risk) = plan.risk() {
         writeln!(out, "Risk: {risk}.")?;
     }
+
     for (number, (batch, commands)) in (1..).zip(plan.batches.iter().zip(&plan.commands)) {
         writeln!(out, "\nbatch {number}")?;
         for slot_move in batch {
             *out += &view.add_host_names(&write_to_string(|line| write_move(line, plan, slot_move)));
         }
-        commands.iter().try_for_each(|command| writeln!(out, "  $ {command}"))?;
+        for command in commands {
+            writeln!(out, "  $ {command}")?;
+        }
     }
     Ok(())
 }
 
 fn write_move(out: &mut String, plan: &MovePlan, slot_move: &Move) -> std::fmt::Result {
     let [source, target] = [slot_move.source, slot_move.target].map(|node| &plan.before[node].label);
-    let (slots, bytes) = (slot_move.slots.len(), format_moved_bytes(plan, &slot_move.load));
+    let slots = slot_move.slots.len();
+    let bytes = format_moved_bytes(plan, &slot_move.load);
     writeln!(out, "  {} with {bytes} from {source} to {target}", format_count(slots, "slot"))
 }
 
@@ -95,6 +103,7 @@ fn write_table(out: &mut String, plan: &MovePlan) -> std::fmt::Result {
         });
         rows.push([before.label.to_string()].into_iter().chain(cells).collect());
     }
+
     let widths = (0..=Measure::ALL.len()).filter_map(|column| rows.iter().map(|row| row[column].len()).max());
     let widths: Vec<usize> = widths.collect();
     for row in &rows {

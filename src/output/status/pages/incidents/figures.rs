@@ -12,9 +12,10 @@ const UNKNOWN: &str = "Unknown.";
 /// Returns the name and the value of each figure.
 pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'static str, String)> {
     let time = |at| format!("{} UTC", incident.describe_moment(at, clock));
-    let start = match incident.is_start_known {
-        true => time(incident.started_at),
-        false => format!("{} or earlier. The exporter had just started.", time(incident.started_at)),
+    let start = if incident.is_start_known {
+        time(incident.started_at)
+    } else {
+        format!("{} or earlier. The exporter had just started.", time(incident.started_at))
     };
     let end = match incident.ended_at {
         Some(end) if incident.is_end_known => time(end),
@@ -23,6 +24,7 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
     };
     let alert = incident.first_alert.as_ref();
     let alert = alert.map(|alert| format!("{}, {} {}", time(alert.at), alert.severity.as_str(), alert.check));
+
     let worst = &incident.worst;
     let mut figures = vec![
         ("First finding", start),
@@ -35,11 +37,14 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
         ("Slots not served", describe_unserved(incident)),
         ("Lost keys", describe_keys(incident)),
     ];
+
     for (name, periods) in
         [("Exporter away", &incident.absences), ("Not observed", &incident.harm.unobserved)]
     {
         let times = periods.iter().map(|period| incident.describe_period(*period, clock)).join("; ");
-        figures.extend((!times.is_empty()).then_some((name, times)));
+        if !times.is_empty() {
+            figures.push((name, times));
+        }
     }
     figures
 }
@@ -55,7 +60,8 @@ pub(super) fn describe_omitted(timeline: &Timeline) -> Option<String> {
 }
 
 fn describe_affected(incident: &Incident, clock: WallClock) -> String {
-    let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
+    let harm = &incident.harm;
+    let basis = incident.find_basis_of_time();
     let Some(period) = harm.find_affected_clients() else {
         let text = if harm.affected.is_some() {
             "None, because no application was sending requests"
@@ -64,6 +70,7 @@ fn describe_affected(incident: &Incident, clock: WallClock) -> String {
         };
         return describe_nothing(text, basis);
     };
+
     let duration = format_exact_duration(harm.affected_seconds);
     let in_total = if period.seconds() - harm.affected_seconds >= 1.0 { " in total" } else { "" };
     format!("{}, for {duration}{in_total} ({}).", incident.describe_period(period, clock), basis.as_str())
@@ -86,26 +93,30 @@ fn describe_requests(incident: &Incident) -> String {
         (Basis::Unknown, Some(count)) if incident.harm.affected.is_some() => format!("Unknown, but {count}."),
         _ => return UNKNOWN.to_owned(),
     };
-    let parts = match (sum.counted >= 1.0, sum.limit_estimate().1.is_none_or(|most| most >= 1.0)) {
-        (true, true) => {
-            format!("Servers counted {counted}. The rest is estimated from the rate before the fault.")
-        }
-        (true, false) => format!("Servers counted {counted}."),
-        (false, _) => {
-            "No server counted them, so they are estimated from the rate before the fault.".to_owned()
-        }
+
+    let (_, most_estimated) = sum.limit_estimate();
+    let has_counted_part = sum.counted >= 1.0;
+    let has_estimated_part = most_estimated.is_none_or(|most| most >= 1.0);
+    let parts = if !has_counted_part {
+        "No server counted them, so they are estimated from the rate before the fault.".to_owned()
+    } else if has_estimated_part {
+        format!("Servers counted {counted}. The rest is estimated from the rate before the fault.")
+    } else {
+        format!("Servers counted {counted}.")
     };
+
     let reasons = incident.list_reasons_for_limits().into_iter().map(|(_, sentence)| sentence);
     [&*total, &parts].into_iter().chain(reasons).join(" ")
 }
 
 fn describe_unserved(incident: &Incident) -> String {
-    let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
+    let harm = &incident.harm;
+    let basis = incident.find_basis_of_time();
     if harm.unserved_share <= 0.0 {
         return describe_nothing("None", basis);
     }
-    let (duration, share) =
-        (format_exact_duration(harm.unserved_seconds), format_percent(harm.unserved_share));
+    let duration = format_exact_duration(harm.unserved_seconds);
+    let share = format_percent(harm.unserved_share);
     format!("For {duration}, at worst {share} of the slots ({}).", basis.as_str())
 }
 

@@ -30,13 +30,13 @@ const MAX_LETTERS: f64 = 14.0;
 
 /// What a mark stands for, the most telling first: a change may be the cause of the findings.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum MarkKind {
     Change,
     Opened(Severity),
     Ended,
 }
 
-impl Kind {
+impl MarkKind {
     fn from_event(event: &Event) -> Self {
         match event {
             Event::FindingOpened { severity, .. } => Self::Opened(*severity),
@@ -58,7 +58,7 @@ impl Kind {
 /// One line of the events.
 struct Mark<'a> {
     at: MonotonicTime,
-    kind: Kind,
+    kind: MarkKind,
     /// Whether the charts have the same event earlier. A problem that comes and goes must not displace its cause.
     is_repeated: bool,
     /// The names of the shards that it concerns; empty for the whole cluster.
@@ -79,34 +79,48 @@ pub(super) struct Marks<'a> {
 impl<'a> Marks<'a> {
     /// Collects the events of the last `steps` steps.
     pub(super) fn new(result: &'a PollResult, shards: &[Shard], steps: usize) -> Self {
-        let (history, view) = (&result.history, &*result.view);
+        let history = &result.history;
+        let view = &*result.view;
         let start = history.shard_series.find_start(steps);
         let mut events = history.event_log.newest_first();
         events.retain(|event| event.seen_at >= start);
-        let mut marks = Vec::new();
-        let (mut groups, mut seen) = (Vec::new(), BTreeSet::new());
+
+        let mut groups = Vec::new();
+        let mut seen_problems = BTreeSet::new();
         for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
-            let kind = Kind::from_event(&group[0].event);
-            let is_repeated = identify_problem(&group[0].event).is_some_and(|problem| !seen.insert(problem));
-            groups.push(((is_repeated, kind, Reverse(group[0].seen_at)), group));
+            let first = group[0];
+            let mut is_repeated = false;
+            if let Some(problem) = identify_problem(&first.event) {
+                is_repeated = !seen_problems.insert(problem);
+            }
+
+            let rank = (is_repeated, MarkKind::from_event(&first.event), Reverse(first.seen_at));
+            groups.push((rank, group));
         }
         groups.sort_by_key(|(rank, _)| *rank);
+
+        let mut marks = Vec::new();
         for ((is_repeated, kind, Reverse(at)), group) in groups.into_iter().take(MAX_MARKS) {
             let shards = group.iter().flat_map(|event| list_shards(event, view)).collect();
             let text = render_events(&group, &history.event_log);
             marks.push(Mark { at, kind, is_repeated, shards, text, letter: 'A' });
         }
+
         for reshard in history.reshards.iter().filter(|reshard| reshard.progressed_at >= start) {
             let shards =
                 find_shards(reshard.sources.iter().chain(&reshard.targets), view).into_iter().collect();
             let at = if reshard.started_at >= start { reshard.started_at } else { reshard.progressed_at };
             let text = render_reshard(reshard);
-            marks.push(Mark { at, kind: Kind::Change, is_repeated: false, shards, text, letter: 'A' });
+            marks.push(Mark { at, kind: MarkKind::Change, is_repeated: false, shards, text, letter: 'A' });
         }
+
         // An event of a shard that has no row would be on no chart.
         let with_rows =
             BTreeSet::from_iter(shards.iter().filter(|it| !it.slots.is_empty()).map(|it| &*it.name));
-        marks.iter_mut().for_each(|mark| mark.shards.retain(|name| with_rows.contains(name)));
+        for mark in &mut marks {
+            mark.shards.retain(|name| with_rows.contains(name));
+        }
+
         marks.sort_by_key(|mark| (mark.is_repeated, mark.kind, Reverse(mark.at)));
         marks.truncate(MAX_MARKS);
         assign_letters(&mut marks, (steps as u64 * STEP_SECONDS) as f64 / MAX_LETTERS);
@@ -125,13 +139,16 @@ impl<'a> Marks<'a> {
     /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most telling one is drawn.
     /// Repetitions are short, so that they do not hide the figures.
     pub(super) fn render_lines(&self, shard: &str) -> Markup {
-        let (mut paths, mut drawn) = (BTreeMap::<Kind, String>::new(), BTreeSet::new());
-        for mark in self.of_shard(shard).filter(|mark| drawn.insert(self.to_x(mark) as usize)) {
-            paths
-                .entry(mark.kind)
-                .or_default()
-                .push_str(&draw_vertical_line(self.to_x(mark), mark.is_repeated));
+        let mut paths = BTreeMap::<MarkKind, String>::new();
+        let mut drawn_steps = BTreeSet::new();
+        for mark in self.of_shard(shard) {
+            let x = self.to_x(mark);
+            let is_first_in_step = drawn_steps.insert(x as usize);
+            if is_first_in_step {
+                paths.entry(mark.kind).or_default().push_str(&draw_vertical_line(x, mark.is_repeated));
+            }
         }
+
         html! { @for (kind, path) in paths { path.mark.(kind.to_class()) d=(path) {} } }
     }
 
@@ -172,7 +189,8 @@ fn render_list(marks: &[Mark<'_>], now: Now) -> Markup {
 
 /// Gives the marks their letters, from left to right. Each letter stands for at most so many seconds.
 fn assign_letters(marks: &mut [Mark<'_>], seconds: f64) {
-    let (mut letters, mut current) = ('A'..='Z', None);
+    let mut letters = 'A'..='Z';
+    let mut current = None;
     for mark in marks.iter_mut().sorted_by_key(|mark| mark.at) {
         current.take_if(|(_, since)| mark.at.seconds_since(*since) > seconds);
         mark.letter = current.get_or_insert_with(|| (letters.next().unwrap_or('Z'), mark.at)).0;

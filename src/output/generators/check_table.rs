@@ -75,16 +75,20 @@ pub fn list_default_cells(check: &Check) -> [String; 5] {
 /// Writes each marked table of the reference, with the values of these clusters.
 pub fn write_check_tables(reference: &str, clusters: &[AnalysisSettings]) -> String {
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
-    let (mut text, mut lines) = (String::new(), reference.lines());
+    let mut text = String::new();
+    let mut lines = reference.lines();
+
     while let Some(line) = lines.next() {
         text.extend([line, "\n"]);
         let Some(codes) = line.strip_prefix(TABLE_START) else { continue };
+
         text += "\n| Alert and runbook | Priority | Hold | Meaning | Thresholds |\n|---|---|---|---|---|\n";
         for check in codes.split(' ').filter_map(|code| CHECKS.iter().find(|check| check.code == code)) {
             text += &format!("| {} |\n", list_cells(check, &clusters).join(" | "));
         }
         text.extend(["\n", lines.find(|line| *line == TABLE_END).unwrap_or_default(), "\n"]);
     }
+
     text
 }
 
@@ -94,21 +98,24 @@ pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) 
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
     let unconfigured = AnalysisSettings::default();
     let defaults = ClusterValues::new(&unconfigured);
+
     let mut changes = String::new();
     for check in CHECKS {
         for key in ["priority", "hold"].iter().chain(check.limits) {
             let mut by_value = group_by(&clusters, |cluster| cluster.format_value(check, key));
             by_value.remove(&defaults.format_value(check, key));
             for (value, group) in by_value {
-                let names = match group.len() == clusters.len() {
-                    true => "all clusters".to_owned(),
-                    false => escape_markdown(&group.iter().map(|it| &it.settings.cluster).join(", ")),
+                let names = if group.len() == clusters.len() {
+                    "all clusters".to_owned()
+                } else {
+                    escape_markdown(&group.iter().map(|it| &it.settings.cluster).join(", "))
                 };
                 changes +=
                     &format!("- `{}`: `{key}` is {} for {names}.\n", check.code, escape_markdown(&value));
             }
         }
     }
+
     let rest =
         if changes.is_empty() { "All are the defaults.\n" } else { "These differ from the defaults:\n\n" };
     format!("{text}\n## Your configuration\n\nThe tables above have the values in force. {rest}{changes}")

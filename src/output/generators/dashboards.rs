@@ -18,7 +18,7 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use panel::{Panel, Section};
-use queries::Scope;
+use queries::DashboardScope;
 
 /// The width of Grafana's grid.
 const GRID_WIDTH: usize = 24;
@@ -29,9 +29,9 @@ const MAX_LINE_LENGTH: usize = 200;
 /// The name of each dashboard, and the content of its file.
 pub fn generate_dashboards() -> [(&'static str, String); 3] {
     let all = [
-        (Scope::Fleet, fleet::list_sections()),
-        (Scope::Cluster, cluster::list_sections()),
-        (Scope::Node, node::list_sections()),
+        (DashboardScope::Fleet, fleet::list_sections()),
+        (DashboardScope::Cluster, cluster::list_sections()),
+        (DashboardScope::Node, node::list_sections()),
     ];
     all.map(|(scope, sections)| {
         let mut dashboard = header::build_header(scope);
@@ -40,28 +40,44 @@ pub fn generate_dashboards() -> [(&'static str, String); 3] {
     })
 }
 
-fn place_sections(sections: &[Section], scope: Scope) -> Vec<Value> {
-    let (mut placed, mut id, mut y) = (Vec::new(), 1, 0);
+fn place_sections(sections: &[Section], scope: DashboardScope) -> Vec<Value> {
+    let mut placed = Vec::new();
+    let mut id = 1;
+    let mut y = 0;
+
     for Section { title, is_closed, panels } in sections {
         let mut row = json!({ "id": id, "type": "row", "title": title, "collapsed": is_closed, "panels": [],
             "gridPos": { "x": 0, "y": y, "w": GRID_WIDTH, "h": 1 } });
-        y += usize::from(!title.is_empty());
+        let has_title = !title.is_empty();
+        if has_title {
+            y += 1;
+        }
+
         let (content, end) = place_panels(panels, scope, id + 1, y);
         id += 1 + panels.len();
+
         if *is_closed {
             row["panels"] = content.into();
             placed.push(row);
         } else {
-            placed.extend((!title.is_empty()).then_some(row));
+            if has_title {
+                placed.push(row);
+            }
             placed.extend(content);
             y = end;
         }
     }
+
     placed
 }
 
 /// Places panels from left to right, and widens those of a line that is not full. Also returns where they end.
-fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -> (Vec<Value>, usize) {
+fn place_panels(
+    panels: &[Panel],
+    scope: DashboardScope,
+    first_id: usize,
+    mut y: usize,
+) -> (Vec<Value>, usize) {
     let mut placed = Vec::new();
     for of_one_size in panels.chunk_by(|left, right| (left.width, left.height) == (right.width, right.height))
     {
@@ -77,6 +93,7 @@ fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -
             y += line[0].height;
         }
     }
+
     (placed, y)
 }
 
@@ -84,13 +101,16 @@ fn place_panels(panels: &[Panel], scope: Scope, first_id: usize, mut y: usize) -
 fn share_width(line: &[Panel]) -> Vec<usize> {
     let mut widths = vec![GRID_WIDTH / line.len(); line.len()];
     let by_title = (0..line.len()).sorted_by_key(|index| line[*index].title.len());
-    by_title.rev().take(GRID_WIDTH % line.len()).for_each(|index| widths[index] += 1);
+    for index in by_title.rev().take(GRID_WIDTH % line.len()) {
+        widths[index] += 1;
+    }
     widths
 }
 
 /// Formats JSON with short values on one line, and with titles first. `new_line` has the indentation.
 fn format_json(value: &Value, new_line: &str) -> String {
-    let (line, inner) = (value.to_string(), format!("{new_line} "));
+    let line = value.to_string();
+    let inner = format!("{new_line} ");
     let (open, close, mut items) = match value {
         _ if line.len() <= MAX_LINE_LENGTH => return line,
         Value::Array(items) => ('[', ']', Vec::from_iter(items.iter().map(|item| format_json(item, &inner)))),
@@ -101,6 +121,7 @@ fn format_json(value: &Value, new_line: &str) -> String {
         ),
         _ => return line,
     };
+
     items.sort_by_key(|item| !item.starts_with("\"title\":"));
     format!("{open}{inner}{}{new_line}{close}", items.join(&format!(",{inner}")))
 }

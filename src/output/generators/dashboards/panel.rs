@@ -21,7 +21,7 @@ impl Section {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum PanelKind {
     Tile,
     Graph,
     Timeline,
@@ -63,7 +63,7 @@ pub(super) struct Column {
 }
 
 pub(super) struct Panel {
-    pub(super) kind: Kind,
+    pub(super) kind: PanelKind,
     pub(super) title: &'static str,
     pub(super) description: String,
     pub(super) style: Style,
@@ -80,13 +80,13 @@ pub(super) struct Panel {
 
 /// The present value.
 pub(super) fn tile(title: &'static str, style: Style) -> Panel {
-    Panel { kind: Kind::Tile, width: 4, height: 3, ..graph(title, style) }
+    Panel { kind: PanelKind::Tile, width: 4, height: 3, ..graph(title, style) }
 }
 
 /// Values over time.
 pub(super) fn graph(title: &'static str, style: Style) -> Panel {
     Panel {
-        kind: Kind::Graph,
+        kind: PanelKind::Graph,
         title,
         description: String::new(),
         style,
@@ -103,12 +103,12 @@ pub(super) fn graph(title: &'static str, style: Style) -> Panel {
 
 /// States over time.
 pub(super) fn timeline(title: &'static str, style: Style) -> Panel {
-    Panel { kind: Kind::Timeline, ..graph(title, style) }
+    Panel { kind: PanelKind::Timeline, ..graph(title, style) }
 }
 
 /// Joins the results of its queries by their common labels.
 pub(super) fn table(title: &'static str, height: usize) -> Panel {
-    Panel { kind: Kind::Table, width: 24, height, ..graph(title, TEXT) }
+    Panel { kind: PanelKind::Table, width: 24, height, ..graph(title, TEXT) }
 }
 
 impl Panel {
@@ -160,7 +160,7 @@ impl Panel {
     /// Draws a key of `rediscluster_limit` as a line, and links to the runbook of its check.
     pub(super) fn limit(mut self, key: &'static str) -> Self {
         self.description += &format!(" The {} line is `{key}`.", find_color(key));
-        self.runbooks.extend(find_check_of_limit(key).map(|check| check.code));
+        self.runbooks.push(find_check_of_limit(key).code);
         self.series_as(Look::Line(find_color(key)), key, format!("min(@limit{{key=\"{key}\"}})"))
     }
 
