@@ -150,7 +150,8 @@ fn read_command(dir: &Path, command: CommandId, meta: &Meta) -> Result<Option<Co
         let Some(reply) = read_reply(dir, &stem, command.definition().reply_format)? else { continue };
         let reply = if command == CommandId::ConfigGet { keep_queried_settings(reply) } else { reply };
         let times = meta.commands.get(&stem).copied().unwrap_or_default();
-        let (sent_at, duration) = (time_from_millis(times.at_ms), Duration::from_micros(times.us));
+        let sent_at = time_from_millis(times.at_ms);
+        let duration = Duration::from_micros(times.us);
         return Ok(Some(CommandReply { command, sent_at, duration, reply: Arc::new(reply) }));
     }
     // Other recorders also list commands whose replies they do not keep.

@@ -77,7 +77,8 @@ impl Resolver {
 
     /// A resolver that reads these files instead of the system's, and queries DNS servers on `port`.
     pub fn from_files(resolv_conf: impl Into<PathBuf>, hosts: impl Into<PathBuf>, port: u16) -> Self {
-        let (limit, configured) = (Semaphore::new(MAX_LOOKUPS), Mutex::new(None));
+        let limit = Semaphore::new(MAX_LOOKUPS);
+        let configured = Mutex::new(None);
         Self { resolv_conf: resolv_conf.into(), hosts: hosts.into(), port, limit, config: configured }
     }
 
@@ -115,7 +116,8 @@ impl Resolver {
     /// The names of an address, without a dot at the end; `None` if no DNS server replied.
     #[doc(hidden)]
     pub async fn find_names(&self, ip: IpAddr) -> Option<Vec<String>> {
-        let (configured, name) = (self.load_config().ok()?, Name::from(ip));
+        let configured = self.load_config().ok()?;
+        let name = Name::from(ip);
         let found = match configured.hosts.lookup_static_host(&Query::query(name.clone(), RecordType::PTR)) {
             Some(found) => Ok(found),
             // DNS has no names for these.

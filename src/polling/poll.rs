@@ -294,7 +294,8 @@ impl Poller {
     /// Updates the history, runs the checks and decides the alerts; in a large cluster on another thread. The history comes
     /// back after a panic, too.
     async fn run_checks(&mut self, snapshots: Snapshots) -> PollResult {
-        let (settings, mut history) = (Arc::clone(&self.settings), std::mem::take(&mut self.history));
+        let settings = Arc::clone(&self.settings);
+        let mut history = std::mem::take(&mut self.history);
         let analysis = self.nodes.worker.run(snapshots.nodes.len(), move || {
             let analyze = || poll_result::analyze_snapshots(&settings, snapshots, &mut history);
             (catch_unwind(AssertUnwindSafe(analyze)), history)
@@ -334,7 +335,8 @@ impl Poller {
         view.tls_options.clone_from(&self.tls_options);
         self.seeds.record_members(&view);
         self.host_name_reader.await_names(&view, &mut self.history).await;
-        let (others, last) = (&self.context.other_clusters, &mut self.last_complete_list);
+        let others = &self.context.other_clusters;
+        let last = &mut self.last_complete_list;
         poll.other_clusters = others.list_for_checks(&self.settings.cluster, &view, last);
         (replies, Snapshots { joined: Some(view), wall_clock: system_clock::wall_clock(), ..poll })
     }
@@ -369,7 +371,8 @@ impl Poller {
     async fn join(&self, mut poll: Snapshots) -> (ClusterView, Snapshots) {
         poll.duration = now().duration_since(poll.polled_at);
         poll.seeds = Some(self.seeds.addresses());
-        let (settings, previous) = (Arc::clone(&self.settings), self.history.last_view.clone());
+        let settings = Arc::clone(&self.settings);
+        let previous = self.history.last_view.clone();
         let known = previous.iter().flat_map(|view| view.ids());
         poll.other_clusters = self.context.other_clusters.list_sharing(&settings.cluster, known);
         self.nodes

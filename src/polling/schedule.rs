@@ -198,7 +198,8 @@ impl Schedule {
             let may_hold = self.possible_holders.contains(target);
             let node = self.node(target);
             node.links = false;
-            let (last, snapshot) = (node.last_links_query, previous.get(target).copied());
+            let last = node.last_links_query;
+            let snapshot = previous.get(target).copied();
             node.command_stats.update(snapshot);
             node.settings = may_hold || snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
             let reason = last.due_reason(snapshot, members, self.last_slow_poll, self.full_link_ratio);

@@ -27,7 +27,8 @@ const MIN_CLOCK_CHANGE: u64 = 100_000;
 
 /// Both clocks at the first reading.
 static START: LazyLock<ClockStart> = LazyLock::new(|| {
-    let (since_boot, wall) = (since_boot(), wall_time());
+    let since_boot = since_boot();
+    let wall = wall_time();
     let at = MonotonicTime(wall.max(EARLIEST_START).0);
     ClockStart {
         since_boot,
@@ -50,9 +51,11 @@ pub fn now() -> MonotonicTime {
 
 /// The current difference between the wall clock and the monotonic clock.
 pub fn wall_clock() -> WallClock {
-    let (before, wall, after) = (now(), wall_time(), now());
-    let (known, measured) =
-        (START.wall_ahead.load(Relaxed), WallClock::from_reading(wall, before).micros_ahead());
+    let before = now();
+    let wall = wall_time();
+    let after = now();
+    let known = START.wall_ahead.load(Relaxed);
+    let measured = WallClock::from_reading(wall, before).micros_ahead();
     // If this thread was paused between the readings, the measurement is wrong: leave it to the next call.
     let is_exact = after.0.saturating_sub(before.0) < MIN_CLOCK_CHANGE;
     if !is_exact || measured.abs_diff(known) < MIN_CLOCK_CHANGE {

@@ -34,7 +34,8 @@ pub(super) fn locate_errors(
             ));
         }
     }
-    let (count, mut lines) = (sorted.len(), Vec::new());
+    let count = sorted.len();
+    let mut lines = Vec::new();
     for ((origin, offset), path, message) in sorted.into_iter().take(MAX_SHOWN) {
         let origin = file.zip(offset).map_or(origin, |(file, offset)| file.line(offset));
         lines.push(format_error(&origin, &path, &message));

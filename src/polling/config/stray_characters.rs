@@ -5,7 +5,8 @@ use rce_cluster::model::text_encoding::is_invisible;
 
 /// The offset of the first such character in each line, with what to do about it.
 pub(super) fn find_stray_characters(text: &str) -> Vec<(usize, &'static str)> {
-    let (mut found, mut start) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut start = 0;
     for line in text.split_inclusive('\n') {
         found.extend(find_in_line(line).map(|(offset, message)| (start + offset, message)));
         start += line.len();
@@ -18,7 +19,8 @@ fn find_in_line(line: &str) -> Option<(usize, &'static str)> {
     if ["```", "~~~"].iter().any(|fence| line.trim_start().starts_with(fence)) {
         return Some((0, "a code fence of Markdown: remove this line"));
     }
-    let (mut quote, mut previous) = (None, ' ');
+    let mut quote = None;
+    let mut previous = ' ';
     for (offset, c) in line.char_indices() {
         let begins_word = " \t[{,=".contains(std::mem::replace(&mut previous, c));
         match c {

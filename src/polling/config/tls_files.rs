@@ -86,8 +86,10 @@ pub fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
 /// # Errors
 /// A file cannot be used, or they do not belong together.
 pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
-    let (chain, key) = (certificates(cert_file)?, key(key_file)?);
-    let (cert_file, key_file) = (describe_path(cert_file), describe_path(key_file));
+    let chain = certificates(cert_file)?;
+    let key = key(key_file)?;
+    let cert_file = describe_path(cert_file);
+    let key_file = describe_path(key_file);
     let key = crypto_provider().key_provider.load_private_key(key).map_err(|_| {
         format!(
             "{key_file}: the key is damaged, or none of RSA with 2048 to 4096 bits, P-256, P-384 and Ed25519"

@@ -124,7 +124,8 @@ fn find_missing_space(text: &str, lines: Range<usize>, is_meant: impl Fn(&str) -
         let name =
             entry.split(|c| !matches!(c, 'a'..='z' | 'A'..='Z' | '_' | '-')).next().unwrap_or_default();
         let mut value = entry.chars().skip(name.len());
-        let (sign, first) = (value.next(), value.next());
+        let sign = value.next();
+        let first = value.next();
         let is_address = first.is_none_or(|c| c == '/' || c.is_ascii_digit()) && !is_secret(name);
         let message = match sign {
             Some(':') if first.is_some_and(|c| c != ' ') && !is_address => {

@@ -149,11 +149,13 @@ impl Families {
         let process = metrics.proc_files.read();
         let cpu = Some(process.cpu_seconds);
         self.add("process_cpu_seconds_total", "CPU time used by the exporter, user and system", cpu);
-        let (resident, total) = (process.resident_bytes, process.virtual_bytes);
+        let resident = process.resident_bytes;
+        let total = process.virtual_bytes;
         self.add("process_resident_memory_bytes", "Resident memory size (/proc/self/statm)", resident);
         self.add("process_virtual_memory_bytes", "Virtual memory size (/proc/self/statm)", total);
         self.add("process_threads", "Threads (/proc/self/task)", process.threads);
-        let (open, max) = (process.open_fds, process.max_fds);
+        let open = process.open_fds;
+        let max = process.max_fds;
         self.add("process_open_fds", "Open file descriptors (/proc/self/fd)", open);
         self.add("process_max_fds", "Maximum number of open file descriptors (RLIMIT_NOFILE, soft)", max);
         let started = metrics.started_at.map(|at| wall.to_wall_time(at).as_seconds());

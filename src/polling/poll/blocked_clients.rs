@@ -61,11 +61,13 @@ impl BlockedClientReader {
 
     /// Starts to query the nodes whose lists are due.
     pub(super) fn read_suspects(&mut self, result: &PollResult, connector: &Arc<Connector>) {
-        let (pauses, longest) = (&result.history.write_pauses, MAX_WAIT.min(result.interval * 3 / 5));
+        let pauses = &result.history.write_pauses;
+        let longest = MAX_WAIT.min(result.interval * 3 / 5);
         for owner in pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
             if self.tasks.len() < MAX_LISTS && self.nodes.insert(owner.id) {
                 let wait = if pauses.to_watch.contains(&owner.id) { longest } else { Duration::ZERO };
-                let (owner, connector) = (owner.clone(), Arc::clone(connector));
+                let owner = owner.clone();
+                let connector = Arc::clone(connector);
                 self.tasks
                     .spawn(async move { (owner.id, read_blocked_clients(&owner, connector, wait).await) });
             }

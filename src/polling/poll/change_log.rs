@@ -47,7 +47,8 @@ fn log_node(cluster: &str, node: &str, before: Option<&QueryError>, error: Optio
 }
 
 fn log_cluster(cluster: &str, view: &ClusterView) {
-    let (nodes, reachable) = (view.members.len(), view.count_reachable());
+    let nodes = view.members.len();
+    let reachable = view.count_reachable();
     if view.has_reply() {
         tracing::info!(event = log_message::CLUSTER_UP, cluster, nodes, reachable, "cluster replies");
     } else {

@@ -74,7 +74,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn runs_no_more_than_the_limit_at_the_same_time() {
-        let (running, max) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let running = AtomicUsize::new(0);
+        let max = AtomicUsize::new(0);
         let run = |_| async {
             max.fetch_max(running.fetch_add(1, Relaxed) + 1, Relaxed);
             sleep(Duration::from_millis(5)).await;

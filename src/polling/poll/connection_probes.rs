@@ -153,7 +153,8 @@ impl ProbedNode {
     /// Returns whether a probe is due before the next poll, and then schedules the next regular one.
     fn schedule_if_due(&mut self, now: Instant, signs: u64, settings: Poll) -> bool {
         let has_new_sign = self.signs.replace(signs).is_some_and(|before| before != signs);
-        let (due_at, next_poll) = (self.due_at, now + settings.interval);
+        let due_at = self.due_at;
+        let next_poll = now + settings.interval;
         while self.due_at < next_poll {
             self.due_at += settings.slow_interval.max(settings.interval);
         }
@@ -163,7 +164,8 @@ impl ProbedNode {
 
 /// Hashes the values whose change suggests that a node has begun to refuse connections, or has a new certificate.
 fn hash_signs(node: Node<'_>, now: WallTime) -> u64 {
-    let (snapshot, mut hasher) = (node.snapshot, DefaultHasher::new());
+    let snapshot = node.snapshot;
+    let mut hasher = DefaultHasher::new();
     let has_expired = snapshot.certificate_expiry.server.is_some_and(|end| now.seconds_since(end) > 0.0);
     (node.is_full(), snapshot.lacks_resident_memory(), has_expired).hash(&mut hasher);
     for field in ["rejected_connections", "tcp_port", "tls_server_cert_serial"] {
@@ -187,11 +189,13 @@ mod tests {
 
     /// The seconds at which a node is probed during twelve polls with the default settings.
     fn list_probes(offset: f64, mut before_poll: impl FnMut(u32, &mut ProbedNode) -> u64) -> Vec<u64> {
-        let (start, settings) = (Instant::now(), Poll::default());
+        let start = Instant::now();
+        let settings = Poll::default();
         let mut node = ProbedNode::new(start, offset, settings.slow_interval);
         let mut probes = Vec::new();
         for poll in 0..12 {
-            let (signs, since_start) = (before_poll(poll, &mut node), settings.interval * poll);
+            let signs = before_poll(poll, &mut node);
+            let since_start = settings.interval * poll;
             let is_due = node.schedule_if_due(start + since_start, signs, settings);
             probes.extend(is_due.then_some(since_start.as_secs()));
         }

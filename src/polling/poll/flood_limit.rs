@@ -57,7 +57,8 @@ mod tests {
 
     #[test]
     fn writes_the_first_messages_of_a_flood_and_the_last() {
-        let (mut limit, mut written) = (FloodLimit::default(), Vec::new());
+        let mut limit = FloodLimit::default();
+        let mut written = Vec::new();
         for second in (0..700).step_by(5) {
             let now = MonotonicTime::from_seconds(f64::from(second));
             written.extend(limit.release(now));

@@ -85,7 +85,8 @@ impl HostNameReader {
             return;
         }
         self.next.retain(|id, _| can_have_name(view, *id));
-        let (mut due, now) = (Vec::new(), view.polled_at);
+        let mut due = Vec::new();
+        let now = view.polled_at;
         let members = view.members.iter().filter(|member| view.hostname_of(member).is_none());
         let outside = view.list_empty_servers().map(|server| (server.id, server.target.ip()));
         for (id, ip) in members.map(|member| (member.id, member.ip())).chain(outside) {
@@ -103,7 +104,8 @@ impl HostNameReader {
             }
         }
         if !due.is_empty() {
-            let (resolver, cluster) = (Arc::clone(&self.resolver), Arc::clone(&self.cluster));
+            let resolver = Arc::clone(&self.resolver);
+            let cluster = Arc::clone(&self.cluster);
             let addresses =
                 due.iter().map(|(id, ip)| (*ip, view.member(*id).is_none_or(Member::is_up))).collect();
             self.task.spawn(async move {

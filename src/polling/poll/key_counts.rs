@@ -278,10 +278,13 @@ async fn count_slots(
 ) {
     let started = Instant::now();
     // A single slot first: if the user lacks the right, the server logs every refused command.
-    let (mut left, mut size, mut fastest) = (&slots[..], 1, Duration::MAX);
+    let mut left = &slots[..];
+    let mut size = 1;
+    let mut fastest = Duration::MAX;
     loop {
         let slots = left.split_off(..size.min(left.len())).unwrap_or_default();
-        let (sent, commands_before) = (Instant::now(), client.commands());
+        let sent = Instant::now();
+        let commands_before = client.commands();
         let part = client.count_keys(slots).await.map(|count| (count, client.commands() - commands_before));
         let is_over = part.is_err() || left.is_empty() || started.elapsed() > max_time;
         if parts.send(part).is_err() || is_over {

@@ -114,7 +114,8 @@ impl Nodes {
 
     /// The nodes whose late replies are examined, with their usual response times.
     pub(super) fn list_pinged(&self, result: &PollResult) -> Vec<PingedNode> {
-        let (service, history) = (&self.connector.cluster.service, &result.history);
+        let service = &self.connector.cluster.service;
+        let history = &result.history;
         if result.view.facts.charges_for_requests() || (service.skips_pings && service.skips_probes) {
             return Vec::new();
         }
@@ -167,7 +168,8 @@ impl Nodes {
             let client = self.clients.entry(target.clone());
             client.or_insert_with(|| NodeClient::new(target.clone(), Arc::clone(&self.connector)));
         }
-        let (mut connected, unlimited) = (Vec::new(), FuturesUnordered::new());
+        let mut connected = Vec::new();
+        let unlimited = FuturesUnordered::new();
         for (target, client) in self.clients.iter_mut().filter(|(target, _)| targets.contains(*target)) {
             if schedule.needs_command_stats(target) || client.idle.lock().has_waited() {
                 client.make_due(CommandId::CommandStats);
@@ -186,7 +188,8 @@ impl Nodes {
             complete(&mut node);
             arrived.unparsed.push(node);
             if schedule.is_large_cluster && arrived.unparsed.len() == MAX_NODES_INLINE {
-                let (batch, previous) = (std::mem::take(&mut arrived.unparsed), history.last_view.as_deref());
+                let batch = std::mem::take(&mut arrived.unparsed);
+                let previous = history.last_view.as_deref();
                 arrived.parsed.append(PolledNodes::parse(
                     batch,
                     &mut history.parse_cache,
@@ -219,7 +222,8 @@ impl Nodes {
 
     async fn parse_replies(&self, history: &mut History, replies: Vec<ClassifiedReplies>) -> PolledNodes {
         // If this future is dropped early, the history loses only parsed replies, which can be parsed again.
-        let (mut cache, previous) = (std::mem::take(&mut history.parse_cache), history.last_view.clone());
+        let mut cache = std::mem::take(&mut history.parse_cache);
+        let previous = history.last_view.clone();
         let kept = self.kept;
         let parsing = self.worker.run(replies.len(), move || {
             (PolledNodes::parse(replies, &mut cache, previous.as_deref(), kept), cache)
@@ -236,7 +240,8 @@ impl Nodes {
         schedule: &mut Schedule,
         history: &mut History,
     ) {
-        let (latest_start, half) = (Instant::now() + self.settings.timeout / 2, self.settings.timeout / 2);
+        let latest_start = Instant::now() + self.settings.timeout / 2;
+        let half = self.settings.timeout / 2;
         schedule.choose_tables(&polled.snapshots, history.last_view.as_deref());
         let due = schedule.list_due_tables(&polled.snapshots);
         let changes = self.query_tables(due, polled, schedule, history, latest_start).await;

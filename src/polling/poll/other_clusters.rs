@@ -150,7 +150,8 @@ mod tests {
 
     #[test]
     fn lists_all_clusters_after_a_change_and_after_ten_minutes() {
-        let (index, mut last) = (index(&[("a", "1"), ("b", "2"), ("c", "3")]), LastCompleteList::default());
+        let index = index(&[("a", "1"), ("b", "2"), ("c", "3")]);
+        let mut last = LastCompleteList::default();
         let mut list = |digits, seconds| {
             let now = MonotonicTime::from_seconds(seconds);
             index.list_all_if_due("a", &ids(digits), now, &mut last).map(names)

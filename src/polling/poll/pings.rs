@@ -86,13 +86,16 @@ impl Drop for Pinger {
 async fn run(nodes: watch::Receiver<Vec<PingedNode>>, long_poll: Arc<Notify>, connector: Arc<Connector>) {
     // Each mapped address may be a proxy of its own, which clients do not use.
     let is_path_shared = connector.cluster.address_map.is_empty();
-    let (mut last_tick, mut may_wait, mut further) = (0, false, FurtherPings::new(connector));
+    let mut last_tick = 0;
+    let mut may_wait = false;
+    let mut further = FurtherPings::new(connector);
     loop {
         let time = now();
         further.collect_connections(time);
         let next_look =
             may_wait.then(|| examine_waits(&nodes.borrow(), &mut further, is_path_shared, time)).flatten();
-        let (spacing, tick) = (choose_spacing(ALL_NODES.load(Relaxed)), time.0 / TICK);
+        let spacing = choose_spacing(ALL_NODES.load(Relaxed));
+        let tick = time.0 / TICK;
         let are_all_due = tick / spacing > last_tick / spacing;
         if tick > std::mem::replace(&mut last_tick, tick) && send_pings(&nodes.borrow(), are_all_due, time) {
             may_wait = true;
@@ -116,7 +119,8 @@ fn examine_waits(
     is_path_shared: bool,
     now: MonotonicTime,
 ) -> Option<Duration> {
-    let (mut waiting, mut pause) = (Vec::new(), Duration::MAX);
+    let mut waiting = Vec::new();
+    let mut pause = Duration::MAX;
     for node in nodes {
         let mut connection = node.connection.lock();
         connection.look_for_reply(now);

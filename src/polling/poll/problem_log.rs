@@ -35,7 +35,9 @@ pub(super) struct ProblemLog {
 impl ProblemLog {
     /// Logs what is new in a poll.
     pub(super) fn log_changes(&mut self, result: &PollResult) {
-        let (cluster, now, clock) = (&*result.cluster, result.view.polled_at, result.view.wall_clock);
+        let cluster = &*result.cluster;
+        let now = result.view.polled_at;
+        let clock = result.view.wall_clock;
         for (message, suppressed) in self.limit.release(now) {
             message.write(cluster, clock, Some(suppressed));
         }
@@ -113,11 +115,13 @@ impl Message {
 }
 
 fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
-    let (node, text) = (record.event.topic(), record.event.to_phrase(None).map(|phrase| phrase.to_string()));
+    let node = record.event.topic();
+    let text = record.event.to_phrase(None).map(|phrase| phrase.to_string());
     let text = text.unwrap_or_default();
     match &record.event {
         Event::FindingOpened { check, severity, subject, summary } => {
-            let (priority, shard) = (severity.as_str(), subject.shard.as_deref());
+            let priority = severity.as_str();
+            let shard = subject.shard.as_deref();
             tracing::warn!(
                 event = log_message::FINDING_OPENED,
                 cluster,
@@ -131,7 +135,9 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::FindingClosed { check, severity, subject, since, reason } => {
-            let (priority, shard, ending) = (severity.as_str(), subject.shard.as_deref(), reason.as_str());
+            let priority = severity.as_str();
+            let shard = subject.shard.as_deref();
+            let ending = reason.as_str();
             let seconds = record.seen_at.seconds_since(*since).round() as u64;
             tracing::info!(
                 event = log_message::FINDING_CLOSED,
@@ -158,7 +164,8 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::KeysEvicted(eviction) => {
-            let (share, cause) = (round(eviction.share.into()), eviction.cause.as_str());
+            let share = round(eviction.share.into());
+            let cause = eviction.cause.as_str();
             tracing::warn!(
                 event = log_message::KEYS_EVICTED,
                 cluster,
@@ -170,7 +177,8 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::NodeStalled(stall) => {
-            let (command, seconds) = (stall.command(), round(stall.seconds));
+            let command = stall.command();
+            let seconds = round(stall.seconds);
             tracing::warn!(
                 event = log_message::NODE_STALLED,
                 cluster,
@@ -182,7 +190,8 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::NodeRestarted(restart) => {
-            let (sign, memory_bytes) = (restart.sign.map(RestartSign::as_str), restart.last_seen.memory);
+            let sign = restart.sign.map(RestartSign::as_str);
+            let memory_bytes = restart.last_seen.memory;
             tracing::warn!(
                 event = log_message::NODE_RESTARTED,
                 cluster,
@@ -221,7 +230,8 @@ fn describe_subject(subject: &Subject) -> String {
 }
 
 fn log_alert(cluster: &str, alert: &Alert, suppressed: Option<u64>) {
-    let (check, priority) = (alert.check, alert.severity.as_str());
+    let check = alert.check;
+    let priority = alert.severity.as_str();
     let [shard, node] =
         [&alert.place.shard, &alert.place.node].map(|name| Some(&**name).filter(|name| !name.is_empty()));
     if alert.is_due {

@@ -51,7 +51,8 @@ impl ClientListReader {
         for traffic in &result.history.failover_traffic {
             let is_due = traffic.is_missing && traffic.is_redirected() && traffic.clients.is_none();
             if is_due && let Some(old) = result.view.member(traffic.old_primary) {
-                let (old, connector) = (old.clone(), Arc::clone(connector));
+                let old = old.clone();
+                let connector = Arc::clone(connector);
                 self.tasks.spawn(async move { (old.id, read_clients(&old, connector).await) });
             }
         }

@@ -123,7 +123,8 @@ impl Seeds {
         self.mark_overdue();
         for (index, seed) in self.seeds.iter().enumerate() {
             if let Some(name) = seed.seed.named_address().filter(|_| self.resolving.insert(index)) {
-                let (resolver, name) = (Arc::clone(&self.resolver), name.clone());
+                let resolver = Arc::clone(&self.resolver);
+                let name = name.clone();
                 self.tasks.spawn(async move { (index, resolver.resolve(&name).await) });
             }
         }

@@ -85,7 +85,8 @@ mod tests {
             id,
             change: TopologyChange::SlotsMoved { gained, lost },
         };
-        let (mut log, mut lines) = (SlotMoveLog::default(), Vec::new());
+        let mut log = SlotMoveLog::default();
+        let mut lines = Vec::new();
         for poll in 0..60 {
             let changes =
                 if poll < 50 { vec![change("a:1", 0, 20), change("b:1", 20, 0)] } else { Vec::new() };

@@ -61,7 +61,8 @@ impl SlowLogReader {
         self.refusing.retain(|_, until| result.view.polled_at < *until);
         for (member, load) in result.view.members.iter().zip(&result.history.loads) {
             if load.needs_slow_log && self.tasks.len() < MAX_LOGS && !self.refusing.contains_key(&member.id) {
-                let (member, connector) = (member.clone(), Arc::clone(connector));
+                let member = member.clone();
+                let connector = Arc::clone(connector);
                 self.tasks.spawn(async move { (member.id, read_slow_log(&member, connector).await) });
             }
         }

@@ -58,7 +58,8 @@ impl Connector {
     pub fn new(cluster: Arc<Cluster>, timeout: Duration, resolver: Arc<Resolver>) -> Self {
         let tls = cluster.tls.clone().map(|tls| TlsClient::new(tls, &cluster.seeds));
         let password_command = cluster.credentials.password_command.clone().map(PasswordCommand::new);
-        let (max_backoff, counters) = (Duration::MAX, Arc::default());
+        let max_backoff = Duration::MAX;
+        let counters = Arc::default();
         Self {
             cluster,
             timeout,
@@ -289,7 +290,8 @@ async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets
 /// leaves time for the others.
 async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<TcpStream, ClassifiedError> {
-    let (mut errors, mut cause) = (Vec::new(), ErrorCause::Other);
+    let mut errors = Vec::new();
+    let mut cause = ErrorCause::Other;
     for (tried, address) in addresses.iter().enumerate() {
         let timeout = deadline.remaining() / (addresses.len() - tried) as u32;
         let connect = async { create_tcp_socket(address)?.connect(*address).await };

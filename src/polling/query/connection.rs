@@ -216,7 +216,8 @@ impl Connection {
     ) -> Result<(Vec<Reply>, Timing), QueryFailure> {
         let mut reader = ReplyReader::new(&mut *self.stream);
         reader.skips_line = self.ping == PingState::Sent;
-        let (sent_at, sent) = (system_clock::now(), Instant::now());
+        let sent_at = system_clock::now();
+        let sent = Instant::now();
         let replies = deadline.run(Step::FirstReply, reader.exchange(&request.bytes, request.len())).await;
         let response_time = reader.first_byte_at.map(|at| at.saturating_duration_since(sent));
         let reason = match replies {

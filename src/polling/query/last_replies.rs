@@ -100,8 +100,9 @@ mod tests {
 
     #[test]
     fn denied_command_is_due_again_after_an_hour() {
-        let (command, sent_at, mut last) =
-            (CommandId::Time, MonotonicTime::default(), LastReplies::default());
+        let command = CommandId::Time;
+        let sent_at = MonotonicTime::default();
+        let mut last = LastReplies::default();
         last.record(vec![CommandReply {
             command,
             sent_at,

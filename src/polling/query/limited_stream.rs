@@ -53,7 +53,8 @@ impl AsyncRead for LimitedStream {
         task: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let (this, start) = (self.get_mut(), buffer.filled().len());
+        let this = self.get_mut();
+        let start = buffer.filled().len();
         let result = ready!(Pin::new(&mut this.stream).poll_read(task, buffer));
         let mut recording = this.recording.lock().unwrap_or_else(PoisonError::into_inner);
         match (result, &buffer.filled()[start..]) {

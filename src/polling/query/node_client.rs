@@ -98,7 +98,8 @@ impl NodeClient {
     /// Like [`Self::query`], and also returns the cause of an error.
     #[doc(hidden)]
     pub async fn query_with_cause(&mut self, options: QueryOptions<'_>) -> ClassifiedReplies {
-        let (mut replies, started) = (Replies::new(self.target.clone(), system_clock::now()), Instant::now());
+        let mut replies = Replies::new(self.target.clone(), system_clock::now());
+        let started = Instant::now();
         if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
             return replies.with_error(backoff.error.clone());
         }

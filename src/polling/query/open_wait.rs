@@ -224,7 +224,8 @@ mod tests {
     /// The scope and the length of a wait whose requests get their replies at these times. The further PINGs go out at 70, 140
     /// and 1450 ms. The exporter does not run during the `pause`.
     fn simulate(replies: &[u64], do_others_reply: bool, pause: std::ops::Range<u64>) -> (Scope, u64) {
-        let (mut wait, mut pending) = (OpenWait::new(at(0), at(0), Duration::ZERO), Vec::new());
+        let mut wait = OpenWait::new(at(0), at(0), Duration::ZERO);
+        let mut pending = Vec::new();
         for now in (1..10_000).filter(|now| !pause.contains(now)) {
             if now >= replies[0] {
                 wait.end_first(Some(at(now)));

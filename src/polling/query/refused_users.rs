@@ -38,7 +38,8 @@ mod tests {
 
     #[test]
     fn refusal_ends_only_on_a_new_connection_after_an_hour() {
-        let (command, sent_at) = (CommandId::AclUsers, MonotonicTime::default());
+        let command = CommandId::AclUsers;
+        let sent_at = MonotonicTime::default();
         let reply = Reply::error("NOPERM no").into();
         let refused = RefusedUsers(Some(CommandReply { command, sent_at, duration: Duration::ZERO, reply }));
         let connect = |seconds| {

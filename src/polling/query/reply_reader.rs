@@ -68,7 +68,8 @@ impl<'a> ReplyReader<'a> {
         // A server that refuses a connection sends the reason and closes. It is to be read even if the write fails; the read
         // after it fails then, too.
         let _failed = self.send(request).await;
-        let (mut decoder, mut replies) = (ReplyDecoder::new(MEMORY_LIMIT), Vec::with_capacity(commands));
+        let mut decoder = ReplyDecoder::new(MEMORY_LIMIT);
+        let mut replies = Vec::with_capacity(commands);
         while replies.len() < commands {
             poll_fn(|context| self.poll_replies(context, &mut decoder, &mut replies)).await?;
         }

@@ -136,7 +136,8 @@ impl Request {
     /// Authentication failed, or a reply cannot be one to its command.
     pub(super) fn assign(self, replies: Vec<Reply>, timing: Timing) -> Result<Responses, ClassifiedError> {
         let mut command_replies = Vec::with_capacity(CommandId::ALL.len());
-        let (mut settings, mut slot_keys) = (Vec::new(), Vec::new());
+        let mut settings = Vec::new();
+        let mut slot_keys = Vec::new();
         for (expected, reply) in self.expected.into_iter().zip(replies) {
             let reply = shorten_error(reply);
             match expected {
@@ -173,7 +174,8 @@ pub(super) fn command(words: &[&str]) -> redis::Cmd {
 
 /// Makes one reply of those to single settings: an error only if no setting could be read.
 fn merge_settings(replies: Vec<Reply>) -> Reply {
-    let (mut settings, mut error) = (Vec::new(), None);
+    let mut settings = Vec::new();
+    let mut error = None;
     for reply in replies {
         match reply {
             Reply::Array(setting) => settings.extend(setting),

@@ -15,7 +15,8 @@ pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSe
     let claims = Vec::from_iter(
         snapshots.iter().enumerate().filter_map(|(index, node)| Some((index, node.own_row()?))),
     );
-    let (mut claimed, mut conflicting) = (SlotSet::new(), SlotSet::new());
+    let mut claimed = SlotSet::new();
+    let mut conflicting = SlotSet::new();
     // A seed can be a second address of a node.
     let mut primaries =
         Vec::from_iter(claims.iter().map(|(_, row)| *row).filter(|row| row.role == Some(Role::Primary)));

@@ -134,7 +134,8 @@ impl CommandStatsSchedule {
         let rate =
             commands.saturating_sub(count_growth(now.own_commands, last.own_commands)) as f64 / seconds;
         let has_other_load = self.rate.replace(rate).is_some_and(|before| {
-            let (low, high) = (before.min(rate), before.max(rate));
+            let low = before.min(rate);
+            let high = before.max(rate);
             high > 2.0 * low && high - low > MIN_RATE_CHANGE
         });
         let is_busy = busy >= MIN_BUSY * seconds;
@@ -149,7 +150,8 @@ mod tests {
 
     /// The polls, five seconds apart, after which the counts are due. `counters` gives errors, keys and commands at each poll.
     fn due_after(counters: fn(u64) -> (u64, u64, u64)) -> Vec<u64> {
-        let (mut schedule, mut due) = (CommandStatsSchedule::default(), Vec::new());
+        let mut schedule = CommandStatsSchedule::default();
+        let mut due = Vec::new();
         for poll in 0..20 {
             let (errors, keys, commands) = counters(poll);
             schedule.add_signs(Signs {
@@ -186,9 +188,11 @@ mod tests {
 
     #[test]
     fn is_due_while_the_thread_is_busy_and_after_a_late_reply() {
-        let (mut schedule, mut due) = (CommandStatsSchedule::default(), Vec::new());
+        let mut schedule = CommandStatsSchedule::default();
+        let mut due = Vec::new();
         for poll in 0..20_u32 {
-            let (busy, response) = (f64::from(poll.clamp(8, 10)) * 4.0, if poll == 15 { 0.3 } else { 0.1 });
+            let busy = f64::from(poll.clamp(8, 10)) * 4.0;
+            let response = if poll == 15 { 0.3 } else { 0.1 };
             let at = MonotonicTime::from_seconds(f64::from(poll) * 5.0);
             schedule.add_signs(Signs { at, busy, response, ..Signs::default() });
             due.extend(schedule.is_due.then_some(poll));
@@ -200,7 +204,8 @@ mod tests {
     fn is_due_once_after_a_request_for_a_handover_and_for_a_while_after_a_promotion() {
         let mut schedule = CommandStatsSchedule::default();
         let due = (0..20).filter(|poll| {
-            let (at, handover_requests) = (MonotonicTime(poll * 5_000_000), u64::from(*poll >= 10));
+            let at = MonotonicTime(poll * 5_000_000);
+            let handover_requests = u64::from(*poll >= 10);
             schedule.add_signs(Signs { at, handover_requests, is_replica: *poll < 15, ..Signs::default() });
             schedule.is_due
         });
@@ -211,8 +216,8 @@ mod tests {
     fn is_due_while_a_replica_is_missing_and_once_when_a_link_is_up() {
         let mut schedule = CommandStatsSchedule::default();
         let due = (0..200).filter(|poll| {
-            let (at, replicas) =
-                (MonotonicTime(poll * 5_000_000), usize::from(!(10..13).contains(poll) && *poll < 50));
+            let at = MonotonicTime(poll * 5_000_000);
+            let replicas = usize::from(!(10..13).contains(poll) && *poll < 50);
             schedule.add_signs(Signs { at, replicas, is_link_up: *poll >= 20, ..Signs::default() });
             schedule.is_due
         });

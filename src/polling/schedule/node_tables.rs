@@ -69,9 +69,11 @@ pub(super) fn find_outdated<'a>(
     for own in snapshots.iter().flat_map(|snapshot| &snapshot.cluster_nodes) {
         migrating.extend(own.open_slots.iter().flat_map(|open| [own.myself, open.peer]));
     }
-    let (mut due, mut deviating) = (Vec::new(), Vec::new());
+    let mut due = Vec::new();
+    let mut deviating = Vec::new();
     for snapshot in snapshots.iter().filter(|snapshot| snapshot.cluster_info.is_ok()) {
-        let (target, summary) = (&snapshot.target, ClusterInfoSummary::from_snapshot(snapshot));
+        let target = &snapshot.target;
+        let summary = ClusterInfoSummary::from_snapshot(snapshot);
         let before = previous.get(target).filter(|before| node_state(before) == node_state(snapshot));
         match before.zip(snapshot.cluster_nodes.as_ref().ok().filter(|own| !migrating.contains(&own.myself)))
         {
@@ -203,8 +205,8 @@ mod tests {
                 .map(|row| row.help)
                 .unwrap_or_default()
         };
-        let (nodes, minutes) =
-            (format!("{LARGE_CLUSTER_ABOVE} nodes"), format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60));
+        let nodes = format!("{LARGE_CLUSTER_ABOVE} nodes");
+        let minutes = format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60);
         let rules = include_str!("../../../docs/how-it-decides.md");
         for (text, expected) in [
             (help("poll_duration_seconds"), [&*nodes; 2]),

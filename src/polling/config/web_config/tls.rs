@@ -68,7 +68,10 @@ impl Validator<'_> {
         let provider = self.provider(raw);
         let verifier = self.client_verifier(raw);
         let versions = self.versions(raw)?;
-        let (provider, verifier, chain, key) = (provider?, verifier?, chain?, key?);
+        let provider = provider?;
+        let verifier = verifier?;
+        let chain = chain?;
+        let key = key?;
 
         let builder = ServerConfig::builder_with_provider(provider.into()).with_protocol_versions(&versions);
         // Fails only for a list of suites of TLS 1.3 without that version.
@@ -131,7 +134,8 @@ impl Validator<'_> {
     fn versions(&mut self, raw: &RawServerTls) -> Option<Vec<&'static SupportedProtocolVersion>> {
         let min = self.version("min_version", raw.min_version.as_ref(), 2);
         let max = self.version("max_version", raw.max_version.as_ref(), 3);
-        let (min, max) = (min?, max?);
+        let min = min?;
+        let max = max?;
         if min > max {
             self.section.inconsistent("min_version", "is higher than max_version");
             return None;
@@ -183,7 +187,9 @@ impl Validator<'_> {
         known: Vec<(&str, T)>,
         not_offered: &[&str],
     ) -> Option<Vec<T>> {
-        let (mut chosen, mut skipped, mut has_unknown) = (Vec::new(), Vec::new(), false);
+        let mut chosen = Vec::new();
+        let mut skipped = Vec::new();
+        let mut has_unknown = false;
         for (n, name) in names.iter().enumerate() {
             let Some(name) = name.as_ref().map(|Text(name)| name.as_str()) else {
                 has_unknown = true;
@@ -241,7 +247,8 @@ impl Validator<'_> {
         let by_authority = by_authority.map_err(|(key, message)| self.section.invalid(key, message)).ok()?;
         let names = raw.client_allowed_sans.clone();
         let allowed_names = names.map(|names| names.into_iter().flatten().map(|Text(name)| name).collect());
-        let (trusted, provider) = (authorities.unwrap_or_default(), tls_files::crypto_provider());
+        let trusted = authorities.unwrap_or_default();
+        let provider = tls_files::crypto_provider();
         Some(Arc::new(Verifier { by_authority, trusted, mandatory, allowed_names, provider }))
     }
 }
