@@ -125,9 +125,11 @@ fn log_warnings(config: &Config) {
 /// Listens on all configured addresses.
 fn listen(config: &Config) -> anyhow::Result<Vec<TcpListener>> {
     let listeners: Vec<_> = config.web.listen.iter().map(|it| http::listen(*it)).collect::<Result<_, _>>()?;
-    let (clusters, shard) = (config.clusters.len(), config.shard.if_shared().map(|shard| shard.to_string()));
+    let clusters = config.clusters.len();
+    let shard = config.shard.if_shared().map(|shard| shard.to_string());
     for listener in &listeners {
-        let (address, version) = (listener.local_addr()?, env!("CARGO_PKG_VERSION"));
+        let address = listener.local_addr()?;
+        let version = env!("CARGO_PKG_VERSION");
         tracing::info!(event = log_message::LISTENING, %address, clusters, shard, version, "listening");
     }
     Ok(listeners)

@@ -162,7 +162,8 @@ mod tests {
     #[tokio::test]
     async fn accepts_only_the_password_of_the_user() {
         let directory = tempfile::tempdir().unwrap();
-        let (users, checker) = (users(directory.path()), PasswordChecker::new());
+        let users = users(directory.path());
+        let checker = PasswordChecker::new();
         for _ in 0..2 {
             for (name, password, expected) in [
                 ("alice", "wonder", PasswordResult::Correct),
@@ -181,7 +182,8 @@ mod tests {
     #[tokio::test]
     async fn known_password_does_not_wait_for_bcrypt() {
         let directory = tempfile::tempdir().unwrap();
-        let (first, checker) = (users(directory.path()), PasswordChecker::new());
+        let first = users(directory.path());
+        let checker = PasswordChecker::new();
         assert_eq!(check(&checker, &first, "alice", "wonder").await, PasswordResult::Correct);
         let permit = Arc::clone(&checker.bcrypt).acquire_owned().await.unwrap();
         assert_eq!(check(&checker, &first, "alice", "wonder").await, PasswordResult::Correct);
@@ -198,7 +200,8 @@ mod tests {
     #[tokio::test]
     async fn limits_waiting_passwords_of_each_address() {
         let directory = tempfile::tempdir().unwrap();
-        let (users, checker) = (users(directory.path()), PasswordChecker::new());
+        let users = users(directory.path());
+        let checker = PasswordChecker::new();
         let permit = Arc::clone(&checker.bcrypt).acquire_owned().await.unwrap();
         let mut waiting = Vec::new();
         for _ in 0..MAX_WAITING {

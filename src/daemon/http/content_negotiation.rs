@@ -49,7 +49,8 @@ impl<'a> Range<'a> {
         let name = parts.next().filter(|name| !name.is_empty())?;
         let mut range = Self { name, version: None, quality: 1.0 };
         for (key, value) in parts.filter_map(|part| part.split_once('=')) {
-            let (key, value) = (key.trim_end(), value.trim_start());
+            let key = key.trim_end();
+            let value = value.trim_start();
             if key.eq_ignore_ascii_case("q") {
                 range.quality = value.parse().ok().filter(|q| (0.0..=1.0).contains(q))?;
             } else if key.eq_ignore_ascii_case("version") {

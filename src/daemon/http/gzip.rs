@@ -68,7 +68,8 @@ impl GzipWriter {
     ) -> io::Result<CompressedPart> {
         self.0.flush()?;
         let stream = self.0.get_mut();
-        let (start, before) = (stream.output.len(), std::mem::take(&mut stream.checksum));
+        let start = stream.output.len();
+        let before = std::mem::take(&mut stream.checksum);
         write(self).map_err(io::Error::other)?;
         self.0.flush()?;
         let Stream { output, checksum, .. } = self.0.get_mut();
@@ -202,7 +203,7 @@ mod tests {
             second in vec((text(), any::<prop::sample::Index>()), 0..6),
             capacity in 0..3000_usize,
         ) {
-            let (mut writer, mut expected, mut parts) = (GzipWriter::with_capacity(capacity), String::new(), Vec::new());
+            let mut writer = GzipWriter::with_capacity(capacity); let mut expected = String::new(); let mut parts = Vec::new();
             for (before, kept) in &first {
                 writer.write_str(before).unwrap();
                 parts.push((kept, writer.write_part(|writer| writer.write_str(kept)).unwrap()));
@@ -210,7 +211,7 @@ mod tests {
             }
             prop_assert!(decompress(writer) == expected);
 
-            let (mut writer, mut expected) = (GzipWriter::with_capacity(capacity), String::new());
+            let mut writer = GzipWriter::with_capacity(capacity); let mut expected = String::new();
             for (after, choice) in &second {
                 let (kept, part) = choice.get(&parts);
                 writer.repeat_part(part).unwrap();

@@ -146,7 +146,8 @@ pub(super) async fn fleet(
     Query(query): Query<Vec<(String, String)>>,
     headers: HeaderMap,
 ) -> Response {
-    let (clusters, can_reload) = (all_results(&app), app.reload.is_some());
+    let clusters = all_results(&app);
+    let can_reload = app.reload.is_some();
     let nodes = clusters.iter().map(LatestResult::nodes).sum();
     page(&headers, nodes, move || {
         let clusters = Vec::from_iter(clusters.iter().map(|cluster| (cluster.polled(), &cluster.labels)));

@@ -93,7 +93,8 @@ async fn middleware(
 }
 
 async fn healthy(State(app): State<Arc<AppState>>) -> (StatusCode, String) {
-    let (clusters, now) = (app.clusters.load(), Instant::now());
+    let clusters = app.clusters.load();
+    let now = Instant::now();
     let stalled = health::stalled_loops(&clusters, now);
     let mut text = String::new();
     for (cluster, since) in &stalled {

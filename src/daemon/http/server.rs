@@ -69,7 +69,8 @@ pub async fn serve(
         if !connections.is_full()
             && let Some((stream, client)) = waiting.take()
         {
-            let (app, router) = (Arc::clone(&app), router.clone());
+            let app = Arc::clone(&app);
+            let router = router.clone();
             connections.open(client.ip(), async move |requests| {
                 if let Err(error) = serve_client(stream, client, &app, router, requests).await {
                     // Errors are the client's.

@@ -78,8 +78,8 @@ mod tests {
 
     #[tokio::test]
     async fn body_is_made_again_only_for_a_new_poll_or_when_it_is_old() {
-        let (shared, at) =
-            (SharedBody::default(), |seconds| MonotonicTime::default().plus(Duration::from_secs(seconds)));
+        let shared = SharedBody::default();
+        let at = |seconds| MonotonicTime::default().plus(Duration::from_secs(seconds));
         for (poll, now, wanted) in [(0, 1, "1"), (0, 4, "1"), (5, 6, "6"), (5, 16, "6"), (5, 17, "17")] {
             let clocks = Now { monotonic: at(now), wall_clock: WallClock::default() };
             let request = Wanted {

@@ -61,7 +61,8 @@ mod tests {
 
     /// Scrapes a poll of this duration. Returns the number of metrics that are not kept afterwards.
     fn count_changed(metrics: &mut UnchangedMetrics, millis: u64) -> usize {
-        let (settings, at) = (AnalysisSettings::default(), MonotonicTime::default());
+        let settings = AnalysisSettings::default();
+        let at = MonotonicTime::default();
         let result = analyze(&settings, &[], &mut History::default(), at, Duration::from_millis(millis));
         let scrape = Scrape::new(&[Arc::new(result)], at.into(), SeriesSet::All);
         metrics.write(&scrape, ExpositionFormat::OpenMetrics, &mut GzipWriter::default()).unwrap();

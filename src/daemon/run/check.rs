@@ -40,7 +40,9 @@ const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 /// polls. All keys are counted in between, and once more if some are orphaned.
 /// A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
 pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
-    let (context, mut pollers, mut first_polls) = (PollerContext::default(), Vec::new(), Vec::new());
+    let context = PollerContext::default();
+    let mut pollers = Vec::new();
+    let mut first_polls = Vec::new();
     for cluster in &config.clusters {
         let (poller, first) = poll_first(config, &Arc::new(shorten_limits(cluster)), &context).await;
         pollers.push(poller);
@@ -72,7 +74,8 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
 fn choose_count_timeout(result: &PollResult) -> Duration {
     let times =
         Vec::from_iter(result.view.owners().filter_map(|owner| owner.snapshot.as_ref()?.response_time));
-    let (longest, all) = (times.iter().copied().max().unwrap_or_default(), times.iter().sum::<Duration>());
+    let longest = times.iter().copied().max().unwrap_or_default();
+    let all = times.iter().sum::<Duration>();
     (KEY_COUNT_TIMEOUT + longest * KEY_COUNT_ROUND_TRIPS.0 + all * KEY_COUNT_ROUND_TRIPS.1)
         .min(MAX_KEY_COUNT_TIMEOUT)
 }

@@ -51,7 +51,8 @@ pub fn export(
         EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
     let options = earlier.complete(record.options.clone()).with_changes(command, config);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
-    let (receivers, target) = (&options.receivers, options.target.as_deref().unwrap_or(DEFAULT_TARGET));
+    let receivers = &options.receivers;
+    let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
     let scrape = options.scrape.unwrap_or_default();
     let grafana = options.grafana_url.as_deref();
     let mut texts = vec![
@@ -106,7 +107,8 @@ pub fn export(
 
 /// Adds the listen address of the exported configuration, unless another one is given: Prometheus goes on scraping that address.
 fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFiles) -> Sources {
-    let (mut sources, default) = (sources.clone(), Web::default().listen);
+    let mut sources = sources.clone();
+    let default = Web::default().listen;
     if let Some(Config { web, .. }) = &earlier.config
         && web.listen != default
         && config.web.listen == default
@@ -128,7 +130,8 @@ fn render_acl() -> String {
         CommandId::ConfigGet.definition().if_denied
     );
     for (servers, since) in ACL_SERVERS {
-        let (with, without) = (acl_line(since), acl_line_without_settings(since));
+        let with = acl_line(since);
+        let without = acl_line_without_settings(since);
         text += &format!("\n# {servers}\n{with}\n# The same without access to passwords\n{without}\n");
     }
     text
@@ -150,8 +153,8 @@ fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> Stri
 
 /// Records the statistics of commands as often as they are read.
 fn set_slow_interval(rules: &str, options: &Options) -> String {
-    let (line, default) =
-        (|seconds| format!("interval: {seconds}s\n"), Poll::default().slow_interval.as_secs());
+    let line = |seconds| format!("interval: {seconds}s\n");
+    let default = Poll::default().slow_interval.as_secs();
     rules.replace(&line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
 }
 

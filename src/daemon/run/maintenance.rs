@@ -55,7 +55,8 @@ pub enum MaintenanceError {
 /// # Errors
 /// A name belongs to no node.
 pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, MaintenanceError> {
-    let (names, mut results) = (command.names(), poll_all(&mut create_pollers(config)).await);
+    let names = command.names();
+    let mut results = poll_all(&mut create_pollers(config)).await;
     if command.nodes.iter().any(|name| is_host_name(name)) && !list_unknown(&results, &names).is_empty() {
         for result in &mut results {
             let known = fetch_names(&config.web, &result.cluster).await;
@@ -79,7 +80,8 @@ fn answer_for_clusters<'a>(
     results: &'a [PollResult],
     names: &NodeNames,
 ) -> Result<Vec<(&'a PollResult, StopAnswer)>, MaintenanceError> {
-    let (unknown, mut answers) = (list_unknown(results, names), Vec::new());
+    let unknown = list_unknown(results, names);
+    let mut answers = Vec::new();
     for result in results.iter().filter(|_| !unknown.is_empty()) {
         answers
             .extend(explain_missing_cluster(&result.view).map(|why| (result, StopAnswer::cannot_tell(why))));
@@ -131,7 +133,9 @@ pub async fn ask_exporter(
         ReportFormat::Text => "text/plain",
         ReportFormat::Json => "application/json",
     };
-    let (mut texts, mut verdicts, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    let mut texts = Vec::new();
+    let mut verdicts = Vec::new();
+    let mut unknown = Vec::new();
     for cluster in clusters {
         let path = format!("/api/v1/clusters/{}/ok-to-stop?{}", encode(&cluster), query.join("&"));
         let HttpResponse { status, body } = ask(exporter, &path, accept).await?;

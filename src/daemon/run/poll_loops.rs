@@ -159,7 +159,8 @@ impl PollLoops {
         };
         let saver =
             self.storage.as_ref().map(|storage| storage.new_saver(cluster, Arc::clone(&context.counters)));
-        let (cluster, unreachable) = (Arc::clone(cluster), Arc::clone(&self.unreachable));
+        let cluster = Arc::clone(cluster);
+        let unreachable = Arc::clone(&self.unreachable);
         let supervisor = Supervisor { cluster, poll, context, publisher, published, unreachable };
         let (stop, stopped) = watch::channel(false);
         let task = tokio::spawn(supervisor.clone().run(start, saver, stopped));

@@ -60,7 +60,9 @@ impl Supervisor {
         mut saver: Option<Saver>,
         stop: watch::Receiver<bool>,
     ) -> History {
-        let (started, mut panics, mut all_panics) = (Instant::now(), 0, 0);
+        let started = Instant::now();
+        let mut panics = 0;
+        let mut all_panics = 0;
         loop {
             let mut poller =
                 Poller::new(&self.cluster, self.poll, history, self.context.clone()).with_small_snapshots();
@@ -93,7 +95,8 @@ impl Supervisor {
             let pause = pause(panics, self.poll.interval);
             self.context.counters.panics.inc();
             self.published.poll_ended(Instant::now() + pause);
-            let (cluster, panic) = (&*self.cluster.name, panic_message(&*panic));
+            let cluster = &*self.cluster.name;
+            let panic = panic_message(&*panic);
             tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the poll loop panicked");
             tokio::select! {
                 () = wait_until_set(stop.clone()) => return history,

@@ -81,7 +81,9 @@ fn plan_for_cluster(
     goal: Goal,
 ) -> PlanResult {
     let previous = PreviousPoll::default();
-    let (view, history, interval) = (&result.view, &result.history, result.interval);
+    let view = &result.view;
+    let history = &result.history;
+    let interval = result.interval;
     let context = Context::new(view, &previous, history, &cluster.limits, &cluster.expect, interval, &[]);
     plan_moves(&context, &statistics?, goal)
 }

@@ -31,7 +31,8 @@ impl WebServer {
     /// Serves `app` on `listeners`, which are in the order of the addresses in `settings`.
     pub(super) fn start(app: Arc<AppState>, settings: &Web, listeners: Vec<TcpListener>) -> Self {
         let listeners = settings.listen.iter().copied().zip(listeners.into_iter().map(Arc::new)).collect();
-        let (stop, tasks) = (watch::Sender::new(false), JoinSet::new());
+        let stop = watch::Sender::new(false);
+        let tasks = JoinSet::new();
         let mut this = Self { app, settings: settings.clone(), listeners, stop, tasks };
         this.serve();
         this
@@ -40,7 +41,8 @@ impl WebServer {
     /// Applies new settings, and returns the names of those that need a restart. Access control is one of them, so that a
     /// configuration that is only half written cannot disable it.
     pub(super) fn apply(&mut self, settings: &Web) -> NeedRestart {
-        let (mut next, mut unchanged) = (settings.clone(), Vec::new());
+        let mut next = settings.clone();
+        let mut unchanged = Vec::new();
         if next.config_file != self.settings.config_file {
             next.config_file.clone_from(&self.settings.config_file);
             unchanged.push("web.config_file");

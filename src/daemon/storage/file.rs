@@ -78,7 +78,8 @@ pub struct StateFile {
 impl StateFile {
     /// Names the file, and does not use the disk yet.
     pub fn new(directory: &Path, cluster: &Arc<str>) -> Self {
-        let (directory, stem) = (directory.to_owned(), to_file_stem(cluster));
+        let directory = directory.to_owned();
+        let stem = to_file_stem(cluster);
         Self { cluster: Arc::clone(cluster), directory, stem, lock: None, is_replaceable: false }
     }
 
@@ -109,7 +110,8 @@ impl StateFile {
             self.set_aside(&error)?;
         }
         self.is_replaceable = true;
-        let (temporary, path) = (self.hidden_path("tmp"), self.path("json"));
+        let temporary = self.hidden_path("tmp");
+        let path = self.path("json");
         let saved = match write_new(&temporary, state) {
             Ok(size) if size > MAX_SIZE => Err(FileError::TooLarge),
             Ok(size) => fs::rename(&temporary, &path).map(|()| size as usize).map_err(cannot("write", &path)),
@@ -125,7 +127,8 @@ impl StateFile {
     /// Sets the file aside, or else reports that it is not used.
     pub(super) fn reject(&mut self, error: &FileError) {
         if self.lock().and_then(|()| self.set_aside(error)).is_err() {
-            let (cluster, path) = (&*self.cluster, self.path("json"));
+            let cluster = &*self.cluster;
+            let path = self.path("json");
             tracing::warn!(event = log_message::STATE_NOT_READ, cluster, file = %path.display(), %error, "state file not read");
         }
     }
@@ -166,7 +169,8 @@ impl StateFile {
     /// Renames the file. A newer one has a name of its own, so that no damaged one replaces it.
     fn set_aside(&self, error: &FileError) -> Result<(), FileError> {
         let is_newer = matches!(error, FileError::Content(StateError::Newer(_)));
-        let (path, aside) = (self.path("json"), self.path(if is_newer { "newer" } else { "damaged" }));
+        let path = self.path("json");
+        let aside = self.path(if is_newer { "newer" } else { "damaged" });
         // A file cannot replace a directory. One that has content stays, and the error names it.
         drop(fs::remove_dir(&aside));
         if fs::symlink_metadata(&path).is_ok_and(|found| found.is_dir()) {

@@ -36,7 +36,8 @@ impl KnownFiles {
     pub(super) fn read(directory: &Path, configured: &[Arc<Cluster>]) -> Self {
         let mut files = Vec::new();
         for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-            let (name, path) = (entry.file_name(), entry.path());
+            let name = entry.file_name();
+            let path = entry.path();
             let Some(stem) = name.to_str().and_then(|name| name.strip_suffix(super::STATE_ENDING)) else {
                 continue;
             };

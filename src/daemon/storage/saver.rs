@@ -31,8 +31,8 @@ impl Saver {
 
     /// Saves the history after a poll, if that is due.
     pub(crate) fn save_if_due(&mut self, result: &PollResult, history: &History) {
-        let (now, facts) =
-            (result.view.polled_at, Facts::new(&result.history, &result.alerts, &result.incidents));
+        let now = result.view.polled_at;
+        let facts = Facts::new(&result.history, &result.alerts, &result.incidents);
         match self.schedule.decide(now, result.interval, &facts, self.status.outcome()) {
             Action::Save if self.save(history) => self.schedule.record_save(now, facts),
             Action::ReportHang => self.status.report_failure(FileError::Hangs),

@@ -147,7 +147,8 @@ mod tests {
     }
 
     fn alert(is_due: bool, text: &str) -> Alert {
-        let (place, text) = (AlertPlace::default(), Some(text.into()));
+        let place = AlertPlace::default();
+        let text = Some(text.into());
         Alert {
             check: "data_lost",
             severity: Severity::P1,
@@ -170,8 +171,8 @@ mod tests {
         let mut seconds = Vec::new();
         for second in 0..400 {
             change(second, &mut history, &mut alerts);
-            let (now, facts) =
-                (MonotonicTime::from_seconds(second as f64), Facts::new(&history, &alerts, &[]));
+            let now = MonotonicTime::from_seconds(second as f64);
+            let facts = Facts::new(&history, &alerts, &[]);
             let action = schedule.decide(now, Duration::from_secs(1), &facts, outcome(second));
             if action == Action::Save {
                 schedule.record_save(now, facts);

@@ -48,7 +48,8 @@ impl SaveStatus {
 
     /// Counts and logs a failure, also of a save that still runs.
     pub(super) fn report_failure(&self, error: impl Display) {
-        let (cluster, error) = (&*self.cluster, error.to_string());
+        let cluster = &*self.cluster;
+        let error = error.to_string();
         let logged = self.last().error.replace(error.clone());
         if logged.as_ref() != Some(&error) {
             tracing::warn!(event = log_message::STATE_SAVE_FAILED, cluster, error, "state not saved");

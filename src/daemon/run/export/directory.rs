@@ -86,9 +86,11 @@ impl Record {
         options: Options,
     ) -> anyhow::Result<Changes<'a>> {
         let mut record = Self { version: VERSION, options, hashes: self.hashes.clone() };
-        let (mut changes, mut writes) = (Changes::default(), Vec::new());
+        let mut changes = Changes::default();
+        let mut writes = Vec::new();
         for &ExportedFile { name, ref text, may_replace } in files {
-            let (path, hash) = (directory.join(name), hash_content(text.as_bytes()));
+            let path = directory.join(name);
+            let hash = hash_content(text.as_bytes());
             match read_file(&path)?.map(|bytes| hash_content(&bytes)) {
                 None => writes.push((path, text.as_str())),
                 Some(found) if found == hash => {}

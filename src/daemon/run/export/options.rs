@@ -45,7 +45,8 @@ impl Options {
 
     /// Replaces those options that the command line or the configuration sets.
     pub(super) fn with_changes(&self, command: &Export, config: &Config) -> Self {
-        let (mut options, configured) = (self.clone(), Self::from_config(config));
+        let mut options = self.clone();
+        let configured = Self::from_config(config);
         options.target = configured.target.or(options.target);
         options.slow_interval_seconds = configured.slow_interval_seconds.or(options.slow_interval_seconds);
         options.scrape = command.scrape.or(options.scrape);
@@ -56,7 +57,8 @@ impl Options {
             options.labels = command.label.iter().cloned().chain(job).collect();
             options.node_labels.clone_from(&command.node_label);
         }
-        let (given, known) = (command.receivers.clone(), options.receivers);
+        let given = command.receivers.clone();
+        let known = options.receivers;
         options.receivers = Receivers {
             choices: if given.receiver.is_empty() { known.choices } else { given.receiver },
             email_to: given.email_to.or(known.email_to),
