@@ -82,6 +82,7 @@ pub fn read_with_causes(dir: &Path) -> Result<Vec<(String, ClassifiedReplies)>, 
             return Err(CaptureError::missing(&path, "_meta.json"));
         }
     }
+
     if nodes.is_empty() {
         return Err(CaptureError::new(
             dir,
@@ -102,6 +103,7 @@ fn read_node(dir: &Path) -> Result<ClassifiedReplies, CaptureError> {
     })?;
     let target = meta::parse_target(meta.addr.as_ref().unwrap_or(&file_name(dir)));
     let mut replies = Replies::new(target, find_query_time(&meta));
+
     for command in CommandId::ALL {
         if command.definition().frequency != Frequency::OnDemand {
             replies.command_replies.extend(read_command(dir, command, &meta)?);
@@ -110,6 +112,7 @@ fn read_node(dir: &Path) -> Result<ClassifiedReplies, CaptureError> {
     if replies.command_replies.is_empty() && meta.client_error.is_none() {
         return Err(CaptureError::missing(dir, "INFO.resp"));
     }
+
     let ping = replies.reply_to(CommandId::Ping).map(|reply| reply.duration);
     replies.response_time = meta.response_us.map(Duration::from_micros).or(ping);
     replies.duration = find_duration(&meta, replies.queried_at);
@@ -154,6 +157,7 @@ fn read_command(dir: &Path, command: CommandId, meta: &Meta) -> Result<Option<Co
         let duration = Duration::from_micros(times.us);
         return Ok(Some(CommandReply { command, sent_at, duration, reply: Arc::new(reply) }));
     }
+
     // Other recorders also list commands whose replies they do not keep.
     let is_required = command.definition().need == Need::Required && meta.client_error.is_none();
     let stem = command.definition().file_stem();
@@ -250,6 +254,7 @@ fn write_node_with_cause(
     cause: Option<ErrorCause>,
 ) -> Result<(), CaptureError> {
     fs::create_dir(dir).map_err(io_error(dir))?;
+
     let mut meta = Meta {
         addr: Some(replies.target.to_string()),
         asked_at_ms: Some(replies.queried_at.0 as f64 / 1000.0),
@@ -258,6 +263,7 @@ fn write_node_with_cause(
         client_error: replies.error.as_ref().map(|error| ClientError::from_query_error(error, cause)),
         ..Meta::default()
     };
+
     for reply in &replies.command_replies {
         let stem = reply.command.definition().file_stem();
         let bytes = write_reply(dir, &stem, &reply.reply)?;
@@ -270,6 +276,7 @@ fn write_node_with_cause(
     if let Ok(count) = &replies.full_key_count {
         key_count::write(dir, count)?;
     }
+
     let path = dir.join("_meta.json");
     let text = serde_json::to_vec_pretty(&meta).map_err(|error| CaptureError::new(&path, error))?;
     fs::write(&path, text).map_err(io_error(&path))

@@ -91,9 +91,11 @@ impl Resolver {
         if let Ok(ip) = address.host.parse::<IpAddr>() {
             return Ok(vec![SocketAddr::new(ip, address.port)]);
         }
+
         let found = self.look_up(&address.host).await;
         let host = address.host.to_string();
         let found = found.map_err(|error| QueryError::Resolve { host, text: describe(&error) })?;
+
         let mut addresses: Vec<SocketAddr> = Vec::new();
         for found in found.into_iter().map(|ip| SocketAddr::new(ip, address.port)) {
             if !addresses.contains(&found) {
@@ -126,6 +128,7 @@ impl Resolver {
                 self.query_servers(&configured, |server| server.lookup(name.clone(), RecordType::PTR)).await
             }
         };
+
         match found {
             Ok(found) => Some(list_names(&found).map(|name| name.trim_end_matches('.').to_owned()).collect()),
             Err(error) => error.is_no_records_found().then(Vec::new),
@@ -170,6 +173,7 @@ impl Resolver {
         if let Some(known) = configured.as_ref().filter(|known| known.files == files) {
             return Ok(Arc::clone(known));
         }
+
         let mut hosts = Hosts::default();
         // A comment in a legacy code page must not make all names fail.
         let [resolv_conf, hosts_file] =
@@ -185,10 +189,12 @@ impl Resolver {
         let fallback = (ResolverConfig::from_name_servers(vec![local]), ResolverOpts::default());
         let (config, mut options) = find_dns_settings(resolv_conf).unwrap_or(fallback);
         let (domain, search, servers) = config.into_parts();
+
         options.ip_strategy = LookupIpStrategy::Ipv4AndIpv6;
         options.cache_size = 0;
         options.use_hosts_file = ResolveHosts::Never;
         let attempts = std::mem::take(&mut options.attempts).max(1);
+
         let mut resolvers = Vec::new();
         for mut server in servers {
             server.connections.iter_mut().for_each(|connection| connection.port = self.port);

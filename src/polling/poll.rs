@@ -124,6 +124,7 @@ impl Poller {
         connector.max_backoff = poll_settings.interval + poll_settings.interval / 2;
         connector.counters = Arc::clone(&context.counters);
         let connector = Arc::new(connector);
+
         let partial_counts = std::mem::take(&mut history.partial_key_counts);
         Self {
             settings: Arc::new(analysis_settings(cluster, poll_settings.interval)),
@@ -208,12 +209,14 @@ impl Poller {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut shutdown = std::pin::pin!(shutdown);
         let pinger = Pinger::start(Arc::clone(&self.nodes.connector));
+
         loop {
             let started = Instant::now();
             let snapshots = tokio::select! {
                 () = &mut shutdown => break,
                 snapshots = pinger.watch_poll(self.query_within_limit()) => snapshots,
             };
+
             // Never interrupted: the history is on another thread meanwhile.
             let result = self.analyze(snapshots).await;
             pinger.set_nodes(self.nodes.list_pinged(&result));
@@ -222,6 +225,7 @@ impl Poller {
             if started.elapsed() > interval {
                 self.context.counters.overruns.inc();
             }
+
             tokio::select! {
                 biased;
                 () = self.work_between_polls() => {}
@@ -259,6 +263,7 @@ impl Poller {
         let previous = self.history.last_poll().cloned();
         #[cfg(debug_assertions)]
         crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
+
         self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
         self.client_list_reader.collect_results(&mut self.history);
         self.blocked_client_reader.collect_results(&mut self.history);
@@ -278,12 +283,14 @@ impl Poller {
             &mut self.history.resolved_names,
             self.schedule.is_slow_poll(),
         );
+
         self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
         self.schedule.confirmed_conflicts =
             result.history.slot_conflicts.find_confirmed(self.settings.limits.split_brain_polls as usize);
         let holders = self.history.list_possible_holders();
         self.schedule.follow_holds(holders.filter_map(|id| result.view.member(id)?.replies_at()));
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
+
         result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
         change_log::log_changes(previous.as_deref(), &result);
         self.slot_move_log.log_changes(&result.cluster, &result.history.changes, result.view.polled_at);
@@ -314,6 +321,7 @@ impl Poller {
             self.new_addresses.start_slow_poll();
         }
         self.key_counter.collect_results(&mut self.schedule);
+
         let last_poll = self.history.last_poll().map(Arc::as_ref);
         let (mut known, unresolved) = self.seeds.refresh(slow, last_poll, self.poll_settings.timeout).await;
         let last = self.history.last_view.as_deref();
@@ -331,6 +339,7 @@ impl Poller {
             replies.extend(self.query_round(&new, members, Vec::new(), &mut poll).await);
             (view, poll) = self.join(poll).await;
         }
+
         view.facts.uses_tls = self.nodes.connector.uses_tls();
         view.tls_options.clone_from(&self.tls_options);
         self.seeds.record_members(&view);
@@ -351,6 +360,7 @@ impl Poller {
     ) -> Vec<Replies> {
         let previous = self.history.last_view.as_deref().map(ClusterView::snapshots_by_target);
         self.schedule.start_round(targets, members, &previous.unwrap_or_default());
+
         let complete = |node: &mut ClassifiedReplies| {
             if let Some(reason) = node.error_cause.and_then(find_hidden_lack_of_files) {
                 (node.replies.error, node.error_cause) = (Some(reason.error), Some(reason.cause));
@@ -360,6 +370,7 @@ impl Poller {
         let queries = self.nodes.query(targets, unresolved, &self.schedule, &mut self.history, complete);
         let arrived = record_own_pauses(queries, &mut poll.own_pauses).await;
         self.key_counter.schedule_retries(&mut self.schedule);
+
         let mut polled = self.nodes.parse_with_tables(arrived, &mut self.schedule, &mut self.history).await;
         self.prober.add_to_snapshots(&mut polled);
         self.nodes.add_pings(&mut polled).await;

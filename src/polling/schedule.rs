@@ -66,6 +66,7 @@ impl QueryOptions<'_> {
             Frequency::RoundRobin if self.links => true,
             Frequency::OptIn | Frequency::RoundRobin | Frequency::OnDemand => return false,
         };
+
         let is_due = match last {
             None => true,
             Some(Reply::Error { code, text }) if QueryError::is_unsupported_reply(code, text) => false,
@@ -156,6 +157,7 @@ impl Schedule {
             self.next_slow_poll = now.plus(self.settings.slow_interval);
             self.last_slow_poll = self.poll;
         }
+
         self.sampled = None;
         if self.is_slow_poll() || now.plus(self.settings.interval / 2) >= self.next_sample {
             self.next_sample = now.plus(self.settings.slow_interval / SAMPLES_PER_SLOW_POLL);
@@ -193,6 +195,7 @@ impl Schedule {
         previous: &BTreeMap<&Target, &NodeSnapshot>,
     ) {
         self.is_large_cluster = is_large_cluster(members);
+
         let mut due = Vec::new();
         for target in targets {
             let may_hold = self.possible_holders.contains(target);
@@ -205,6 +208,7 @@ impl Schedule {
             let reason = last.due_reason(snapshot, members, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }
+
         due.sort_unstable();
         let nodes = members.max(targets.len());
         let queries_all = self.queries_all_links && !is_large_cluster(nodes);

@@ -45,6 +45,7 @@ impl Anonymiser {
             hosts.extend(find_announced_hosts(replies));
         }
         hosts.remove("");
+
         let mut anonymiser = Self::default();
         for (n, host) in (1..).zip(hosts) {
             let new_host = match host.parse::<IpAddr>() {
@@ -69,6 +70,7 @@ impl Anonymiser {
             } else {
                 replies.target = Target::Unix("/anonymised".into());
             }
+
             // A timeout has no text of the resolver or the server.
             if let Some(error) = &mut replies.error
                 && !matches!(error, QueryError::Timeout { .. })
@@ -77,6 +79,7 @@ impl Anonymiser {
                     .without_texts()
                     .to_query_error(replies.duration);
             }
+
             // Names of keys are private, and the checks do not need them.
             replies.command_replies.retain(|reply| reply.command != CommandId::HotKeys);
             for command_reply in &mut replies.command_replies {
@@ -215,6 +218,7 @@ fn find_hosts(line: &str) -> Vec<String> {
         hosts.push(endpoint.rsplit_once(':').map_or("", |(host, _)| host).to_owned());
         hosts.push(name.split(',').next().unwrap_or_default().to_owned());
     }
+
     if let Some((key, value)) = line.split_once(':') {
         if key == "master_host" {
             hosts.push(value.trim_end().to_owned());

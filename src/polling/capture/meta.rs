@@ -113,6 +113,7 @@ impl ClientError {
     pub(super) fn from_query_error(error: &QueryError, cause: Option<ErrorCause>) -> Self {
         let name = cause.map(|cause| serde_json::json!(cause));
         let mut out = Self { kind: error.kind().to_owned(), cause: name, ..Self::default() };
+
         match error {
             QueryError::Resolve { host, text } => {
                 out.host = Some(host.clone());

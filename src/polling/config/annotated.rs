@@ -25,6 +25,7 @@ pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), Conf
     // Each cluster has them by now.
     sections.remove("defaults");
     let storage = sections.remove("storage").unwrap_or_default();
+
     let mut text =
         "# Configuration of redis-cluster-exporter. config.example.yaml has all keys with their defaults.\n"
             .to_owned();
@@ -41,6 +42,7 @@ pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), Conf
             text += &render_keys(keys, "  ");
         }
     }
+
     Ok((text + &render_storage(&storage["path"]), tasks))
 }
 

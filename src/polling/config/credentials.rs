@@ -71,6 +71,7 @@ pub fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
     const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
     let text = secret.expose_secret();
     let name = text.split_once(['=', ':', ' ']).map(|(name, _)| name.to_lowercase()).unwrap_or_default();
+
     Some(if text.is_empty() {
         "is empty"
     } else if text.trim_start().starts_with('{') && text.trim_end().ends_with('}') {

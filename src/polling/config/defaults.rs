@@ -18,6 +18,7 @@ pub(super) fn merge_defaults(root: &mut Map<String, Value>, empty_tls: EmptyTls)
     if let (true, ValueKind::Table(defaults)) = (empty_tls.of_defaults, &mut defaults.kind) {
         defaults.entry("tls".to_owned()).or_default();
     }
+
     if let Some(Value { kind: ValueKind::Array(clusters), .. }) = root.get_mut("clusters") {
         for cluster in clusters {
             add_defaults(cluster, &defaults, empty_tls)?;
@@ -33,15 +34,18 @@ fn add_defaults(cluster: &mut Value, defaults: &Value, empty_tls: EmptyTls) -> R
     let (ValueKind::Table(own), ValueKind::Table(defaults)) = (&mut cluster.kind, &defaults.kind) else {
         return Ok(());
     };
+
     let mut defaults = defaults.clone();
     defaults.retain(|key, _| key != "name" && key != "seeds");
     prepare_merge(own, &mut defaults, empty_tls.of_cluster);
+
     let in_seeds = find_logins_in_seeds(own, &defaults);
     for what in ["username", "password"] {
         if in_seeds.contains(&what) || own.keys().any(|key| key.starts_with(what)) {
             defaults.retain(|key, _| !key.starts_with(what));
         }
     }
+
     let layers = config::Config::builder().set_default(ROOT, defaults)?.set_override(ROOT, own.clone())?;
     *cluster = layers.build()?.cache.into_table()?.remove(ROOT).unwrap_or_default();
     Ok(())

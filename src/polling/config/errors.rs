@@ -240,6 +240,7 @@ pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> 
     let (name, rest) = found.split_at(end.unwrap_or(found.len()));
     let name = name.to_lowercase();
     let name = WORDS_OF_RULES.iter().find(|(word, _)| *word == name).map_or(&*name, |(_, key)| key);
+
     let nearest = known
         .clone()
         .into_iter()

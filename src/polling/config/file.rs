@@ -63,6 +63,7 @@ impl ConfigFile {
         if !self.has_replacements || root.is_some_and(|root| !root.to_string().contains(REPLACED)) {
             return None;
         }
+
         let mut is_comment = false;
         for (offset, c) in self.text.char_indices() {
             is_comment = c == '#' || (is_comment && c != '\n');
@@ -70,6 +71,7 @@ impl ConfigFile {
                 return Some(offset);
             }
         }
+
         // A # in a value begins no comment.
         root.and(self.text.find(REPLACED))
     }

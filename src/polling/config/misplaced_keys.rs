@@ -24,6 +24,7 @@ pub(super) fn explain_misplaced_keys(report: &mut Report) {
         ("below `web`", list_keys::<Web>()),
         ("below `log`", list_keys::<Log>()),
     ];
+
     for error in report.errors.iter_mut().filter(|error| error.may_be_misplaced) {
         let key = error.path.split_at(error.path.len() - error.hidden).1.trim_start_matches('.');
         if let Some((place, _)) = sections.iter().find(|(_, keys)| keys.contains(&key)) {

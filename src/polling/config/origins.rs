@@ -18,11 +18,13 @@ pub(super) fn locate_errors(
 ) -> Result<Vec<String>, ConfigErrors> {
     let is_valid = report.errors.is_empty();
     let entries = if is_valid { report.warnings } else { report.errors };
+
     let mut offsets = file.filter(|_| !entries.is_empty()).map(find_key_offsets).unwrap_or_default();
     // A cluster that is given outside the file replaces those of the file.
     if outside_file.keys().any(|key| key.starts_with("clusters[")) {
         offsets.retain(|key, _| !key.starts_with("clusters"));
     }
+
     let origins = Origins { file, offsets, outside_file };
     let mut sorted: BTreeSet<_> = entries.into_iter().map(|error| origins.locate(error)).collect();
     if let Some(file) = file {
@@ -34,6 +36,7 @@ pub(super) fn locate_errors(
             ));
         }
     }
+
     let count = sorted.len();
     let mut lines = Vec::new();
     for ((origin, offset), path, message) in sorted.into_iter().take(MAX_SHOWN) {
@@ -43,6 +46,7 @@ pub(super) fn locate_errors(
     if count > MAX_SHOWN {
         lines.push(format!("and at least {} more", count - MAX_SHOWN));
     }
+
     if is_valid { Ok(lines) } else { Err(ConfigErrors(lines)) }
 }
 
@@ -67,6 +71,7 @@ impl Origins<'_> {
             Some(shared) if self.get(&path).is_none() && self.get(&shared).is_some() => shared,
             _ => path,
         };
+
         let shown = path.get(..path.len() - hidden).unwrap_or_default();
         let origin =
             std::iter::successors(Some(path.as_str()), |path| parent(path)).find_map(|path| self.get(path));
@@ -104,6 +109,7 @@ fn find_key_offsets(file: &ConfigFile) -> BTreeMap<String, usize> {
         add_toml_keys(&DeValue::Table(root.into_inner()), "", &mut keys);
         return keys;
     }
+
     let events = Parser::new_from_str(&file.text).map_while(Result::ok);
     let mut events = events
         .filter(|(event, _)| event.is_node() || matches!(event, Event::MappingEnd | Event::SequenceEnd))
@@ -139,6 +145,7 @@ fn add_yaml_keys<'a>(
         Event::SequenceStart(..) => false,
         _ => return,
     };
+
     for n in 0.. {
         let (path, offset, value) = match rest.next() {
             None | Some((Event::MappingEnd | Event::SequenceEnd, _)) => return,

@@ -41,6 +41,7 @@ pub(super) fn parse_key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> 
     if !is_pkcs12 && let Ok(key) = PrivateKeyDer::try_from(bytes) {
         return Ok(key.clone_key());
     }
+
     let text = normalize(bytes);
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| match error {
         _ if text.contains("ENCRYPTED") => {
@@ -55,12 +56,14 @@ pub(super) fn parse_key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> 
 fn normalize(bytes: &[u8]) -> String {
     let text =
         String::from_utf8_lossy(&convert_to_utf8(bytes.to_vec())).replace("\\r", " ").replace("\\n", " ");
+
     let mut lines = Vec::new();
     for line in text.replace('\u{a0}', " ").split(['\r', '\n']).map(trim_pasted) {
         if !line.starts_with(DASHES) {
             lines.push(line.replace(DASHES, ""));
             continue;
         }
+
         for part in line.split(DASHES).map(trim_pasted) {
             let is_marker = part.starts_with("BEGIN ") || part.starts_with("END ");
             lines.push(if is_marker { format!("{DASHES}{part}{DASHES}") } else { part.replace(' ', "") });

@@ -33,6 +33,7 @@ pub(super) fn normalize_ratio(path: &str, key: &str, value: &mut Value, report: 
         }
         return;
     };
+
     let is_share = path.contains(".limits.") && !FACTORS.contains(&key);
     if text.ends_with('%') {
         value.kind = ValueKind::Float(number / 100.0);

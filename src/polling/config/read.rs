@@ -138,10 +138,12 @@ pub(super) fn read<T: DeserializeOwned + Default>(values: &mut Value, path: &str
             report.mark_unreadable(path.to_owned());
             break;
         }
+
         let ReadError { key, mismatch } = match Keys::deserialize(ValueReader(values)) {
             Ok(Keys(read)) => return read,
             Err(error) => error,
         };
+
         let is_removed = match mismatch {
             Mismatch::UnknownKey(known) => {
                 failures += 1;
@@ -161,6 +163,7 @@ pub(super) fn read<T: DeserializeOwned + Default>(values: &mut Value, path: &str
             break;
         }
     }
+
     T::default()
 }
 

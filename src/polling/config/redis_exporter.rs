@@ -62,6 +62,7 @@ pub fn convert_redis_exporter(
     settings.check_paths()?;
     let file = settings.text("redis.password-file").map(PasswordFile::read).transpose();
     let file = file.map_err(|error| format!("redis.password-file: {error}"))?;
+
     let one_node;
     let (clusters, remark) = match (settings.text("redis.addr"), &file) {
         (None | Some(""), Some(PasswordFile::Nodes(groups))) if !groups.is_empty() => (
@@ -83,6 +84,7 @@ pub fn convert_redis_exporter(
             )
         }
     };
+
     let mut text = HEADER.to_owned();
     for (n, seeds) in clusters.iter().enumerate() {
         let suffix = if n == 0 { String::new() } else { format!("-{}", n + 1) };
@@ -99,6 +101,7 @@ pub fn convert_redis_exporter(
         }
         text += COMMAND_STATS;
     }
+
     let uses_tls = clusters.iter().flatten().any(|seed| seed.tls == Some(true));
     Ok(text + &settings.log() + &settings.missing(uses_tls) + &warn_of_ignored_arguments(arguments))
 }
@@ -114,6 +117,7 @@ impl GivenSettings {
                 settings.insert(flag.name, Given { value: trim_value(flag, value).into(), origin: variable });
             }
         }
+
         // A script with the line ends of Windows adds a carriage return to the last word of a line, or passes it alone.
         let mut rest = arguments.iter().enumerate().filter(|(_, argument)| *argument != "\r").peekable();
         rest.next_if(|(_, first)| is_program(first));
@@ -133,6 +137,7 @@ impl GivenSettings {
                 Given { value: trim_value(flag, value).into(), origin: format!("--{}", flag.name) },
             );
         }
+
         settings.retain(|flag, given| *flag == "redis.addr" || !given.value.expose_secret().is_empty());
         Ok(Self(settings))
     }
@@ -177,6 +182,7 @@ impl GivenSettings {
             }
             _ => return String::new(),
         };
+
         format!(
             "{user}    # {source} into this file; it is read for every connection.\n    password_file: {PASSWORD_FILE}{suffix}\n"
         )
@@ -190,6 +196,7 @@ impl GivenSettings {
         resolve_lone_words(&mut resolved, has_file || given.is_some());
         let in_seed = resolved[0].username.as_ref().map(ExposeSecret::expose_secret);
         let Some(user) = self.text("redis.user").or(in_seed) else { return String::new() };
+
         let is_doubtful = seed.has_lone_word && Some(user) == in_seed;
         let in_file = file.map(PasswordFile::list_passwords).unwrap_or_default();
         let mut passwords = given.into_iter().chain(&seed.password).chain(in_file);
@@ -198,6 +205,7 @@ impl GivenSettings {
         {
             return WITHHELD_USER.to_owned();
         }
+
         // The keys of the password file have this form.
         let is_warned = is_doubtful && seed.password.is_none();
         format!("{}    username: {}\n", if is_warned { DOUBTFUL_USER } else { "" }, quote(user))
@@ -210,6 +218,7 @@ impl GivenSettings {
             ("key_file", "tls-client-key-file"),
             ("server_name", "tls-server-name"),
         ];
+
         let mut text = String::new();
         for (key, flag) in keys {
             if let Some(value) = self.text(flag) {
@@ -219,6 +228,7 @@ impl GivenSettings {
         if self.is_on("skip-tls-verification") {
             text += "      insecure_skip_verify: true\n";
         }
+
         if text.is_empty() { text } else { format!("    tls:\n{text}") }
     }
 
@@ -255,6 +265,7 @@ impl GivenSettings {
             };
             text += &format!("# {}: {reason}.\n", given.origin);
         }
+
         if text.is_empty() { text } else { format!("\n# Not converted:\n{text}") }
     }
 
@@ -302,6 +313,7 @@ fn parse_flag(argument: &str) -> Result<(&'static Flag, Option<&str>), String> {
     let named = argument.strip_prefix("--").or_else(|| argument.strip_prefix('-'));
     let named = named.ok_or("wanted flags of redis_exporter, such as --redis.addr=redis://10.0.0.1:6379")?;
     let (name, value) = named.split_once('=').map_or((named, None), |(name, value)| (name, Some(value)));
+
     let first_word = name.split(' ').next().unwrap_or_default();
     let flag = FLAGS.iter().find(|flag| flag.name == first_word);
     if let Some(flag) = flag.filter(|_| first_word != name) {

@@ -69,6 +69,7 @@ impl FromStr for Seed {
         if let Some(address) = Address::from_node_table(text) {
             return Ok(Target::Tcp(address).into());
         }
+
         let Some((scheme, rest)) = text.split_once("://") else {
             if text.contains(|c: char| c.is_whitespace() || matches!(c, ',' | ';')) {
                 return Err(
@@ -88,6 +89,7 @@ impl FromStr for Seed {
             }
             return tcp(text).map(Self::from);
         };
+
         let scheme = &*scheme.to_lowercase();
         if scheme == "unix" {
             return unix(rest).map(Self::from);
@@ -96,6 +98,7 @@ impl FromStr for Seed {
             let known = SCHEMES.iter().map(|row| row.0).chain(["unix"]);
             return Err(format!("unknown scheme, {}", suggest(scheme, known)));
         };
+
         // Not by the crate `url`: it takes a / in a password for the end of the host.
         let (login, host) = rest.rsplit_once('@').unwrap_or(("", rest));
         let (username, password) = login.split_once(':').unwrap_or((login, ""));
@@ -103,6 +106,7 @@ impl FromStr for Seed {
         if host.contains(['/', '?', '#']) {
             return Err("wanted nothing after the port: a cluster is polled, not one database".to_owned());
         }
+
         Ok(Self {
             target: tcp(host)?,
             tls: Some(*tls),

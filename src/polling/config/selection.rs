@@ -17,9 +17,11 @@ pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
     let Some(name) = name.filter(|_| whole_file.find_file_of_clusters().is_some()) else {
         return load(sources);
     };
+
     // The times in the file may fit together only with a flag of the daemon, which a printed command does not have.
     let mut config =
         load(&whole_file).or_else(|errors| load(&whole_file.with_default_times()).map_err(|_| errors))?;
+
     let names = join_first(config.clusters.iter().map(|cluster| &cluster.name), 10);
     config.clusters.retain(|cluster| *cluster.name == *name);
     if config.clusters.is_empty() {

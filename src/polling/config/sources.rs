@@ -112,6 +112,7 @@ impl Sources {
         if let Some(file) = file {
             written = config::Config::builder().set_default(ROOT, file.parse()?)?.build()?;
         }
+
         let mut layers = config::Config::builder().add_source(written.clone());
         let given = self.given_keys();
         if let Some(first) = given.keys().find_map(|key| key.strip_prefix(CLUSTER)) {
@@ -125,6 +126,7 @@ impl Sources {
                 report.unknown_key("clusters[0]", first, message);
             }
         }
+
         // `false` also turns off the keys below `tls` that other variables set, and `true` keeps them.
         let (tls, variables): (Vec<_>, Vec<_>) =
             self.variables().partition(|(name, _)| is_tls_key(&key_of(name)));
@@ -135,6 +137,7 @@ impl Sources {
         for (name, _) in on {
             layers = layers.set_override(format!("{ROOT}.{}", key_of(name)), Map::<String, Value>::new())?;
         }
+
         // What stands in place of a section stays, so that it is reported: a flag or variable for a key below it would replace
         // it silently.
         for key in given.keys().filter(|key| !key.starts_with("clusters")) {
@@ -147,10 +150,12 @@ impl Sources {
                 }
             }
         }
+
         if !self.seeds.is_empty() {
             let seeds: Vec<&str> = self.seeds.iter().flat_map(|argument| split_seeds(argument)).collect();
             layers = layers.set_override(format!("{ROOT}.{CLUSTER}seeds"), seeds)?;
         }
+
         let mut merged = layers.build()?.cache.into_table()?;
         let mut root = merged.remove(ROOT).unwrap_or_else(|| Map::<String, Value>::new().into());
         // A name that is no path of keys stays outside.
@@ -158,6 +163,7 @@ impl Sources {
             let key = key.strip_prefix(ROOT).and_then(|key| key.strip_prefix('.')).unwrap_or(&key);
             report.unknown_key("", key, "unknown key: wanted names of keys with __ between them");
         });
+
         if let ValueKind::Table(root) = &mut root.kind {
             let [of_defaults, of_cluster] =
                 TLS_VARIABLES.map(|name| self.find_empty_variable(name).is_some());

@@ -19,6 +19,7 @@ fn find_in_line(line: &str) -> Option<(usize, &'static str)> {
     if ["```", "~~~"].iter().any(|fence| line.trim_start().starts_with(fence)) {
         return Some((0, "a code fence of Markdown: remove this line"));
     }
+
     let mut quote = None;
     let mut previous = ' ';
     for (offset, c) in line.char_indices() {

@@ -90,6 +90,7 @@ pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, 
     let key = key(key_file)?;
     let cert_file = describe_path(cert_file);
     let key_file = describe_path(key_file);
+
     let key = crypto_provider().key_provider.load_private_key(key).map_err(|_| {
         format!(
             "{key_file}: the key is damaged, or none of RSA with 2048 to 4096 bits, P-256, P-384 and Ed25519"
@@ -99,6 +100,7 @@ pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, 
         .first()
         .and_then(read_public_key)
         .ok_or_else(|| format!("{cert_file}: the certificate is damaged"))?;
+
     if key.public_key().is_some_and(|own| own != public_key) {
         return Err(format!("{key_file}: does not match the first certificate in {cert_file}"));
     }

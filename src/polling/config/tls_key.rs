@@ -53,6 +53,7 @@ pub(super) fn prepare_merge(
     if defaults.get("tls").and_then(read_switch) == Some(false) {
         defaults.remove("tls");
     }
+
     let Some(own) = cluster.get_mut("tls") else { return };
     match read_switch(own) {
         // It keeps the settings of the defaults.

@@ -46,6 +46,7 @@ fn poll(raw: &RawPoll, report: &mut Report) -> Poll {
         sweep_interval: raw.sweep_interval.unwrap_or(default.sweep_interval.max(interval)),
         concurrency: raw.concurrency.map_or(default.concurrency, |n| n as usize),
     };
+
     let mut section = report.section("poll");
     if interval < SHORTEST_INTERVAL {
         section.invalid("interval", format!("{interval:?} is less than 100ms"));
@@ -81,11 +82,13 @@ fn clusters(
     if !shared.seeds.is_empty() {
         section.invalid("seeds", "every cluster has its own seeds: give them under clusters");
     }
+
     if raw.is_empty() {
         let message = "none: name a node of a cluster on the command line, as in 10.0.0.1:6379, or a file that \
                        lists clusters with --config.file";
         report.section("").inconsistent("clusters", message);
     }
+
     let mut names = BTreeSet::new();
     let mut clusters = Vec::new();
     for (n, mut raw) in raw.into_iter().enumerate() {
@@ -108,6 +111,7 @@ fn shard(raw: &RawShard, report: &mut Report) -> ExporterShard {
         section.invalid("count", format!("{count}: wanted 1 to {}", ExporterShard::MAX_COUNT));
         return ExporterShard::default();
     }
+
     // With a guessed index, two exporters would watch the same clusters.
     let index = raw.index.or((count == 1).then_some(0));
     let shard = index.and_then(|index| ExporterShard::new(index, count));
@@ -129,6 +133,7 @@ fn web(mut web: Web, report: &mut Report) -> Web {
     if web.header_timeout.is_zero() {
         section.invalid("header_timeout", "wanted more than 0s");
     }
+
     // As in the exporter-toolkit, `--web.config.file=` is none.
     web.config_file = web.config_file.filter(|path| !path.as_os_str().is_empty());
     web

@@ -106,6 +106,7 @@ fn validate(path: &Path, watched_files: &mut WatchedFiles) -> Result<WebConfig, 
         &mut values,
         &mut report,
     );
+
     let raw: RawWebConfig = read_values(&mut values, "", &mut report);
     let mut notes = Vec::new();
     let http2 = raw.http_server_config.0.http2.unwrap_or(true);
@@ -116,6 +117,7 @@ fn validate(path: &Path, watched_files: &mut WatchedFiles) -> Result<WebConfig, 
     let headers =
         headers(raw.http_server_config.0.headers.0, &mut report.section("http_server_config.headers"));
     notes.extend(locate_errors(report, Some(&file), BTreeMap::new())?);
+
     let limit = raw.rate_limit.0;
     let rate = (!limit.interval.is_zero()).then_some(Rate { interval: limit.interval, burst: limit.burst });
     Ok(WebConfig { tls, users, headers, rate, notes })
@@ -131,6 +133,7 @@ fn headers(raw: RawHeaders, section: &mut Section<'_>) -> Vec<(HeaderName, Heade
         (header::X_XSS_PROTECTION, "X-XSS-Protection", raw.x_xss_protection, any),
         (header::STRICT_TRANSPORT_SECURITY, "Strict-Transport-Security", raw.strict_transport_security, any),
     ];
+
     let mut headers = Vec::new();
     for (name, key, text, allowed) in given {
         let Some(text) = text else { continue };
@@ -138,6 +141,7 @@ fn headers(raw: RawHeaders, section: &mut Section<'_>) -> Vec<(HeaderName, Heade
             section.invalid(key, format!("found {}, wanted {}", quote_value(&text), allowed.join(" or ")));
             continue;
         }
+
         match HeaderValue::from_str(&text) {
             Ok(_) if text.is_empty() => {}
             Ok(value) => headers.push((name, value)),

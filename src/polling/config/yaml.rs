@@ -35,6 +35,7 @@ pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
         // One anchor for all clusters is normal. The limits on the expanded size still stop aliases that multiply each other.
         budget: serde_saphyr::budget! { enforce_alias_anchor_ratio: false, max_nodes: MAX_VALUES, max_events: 2 * MAX_VALUES },
     };
+
     let value: Value = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
         let (line, column) = error.location().map_or((1, 1), |at| (at.line() as usize, at.column() as usize));
         // It is only found in the next line.
@@ -43,6 +44,7 @@ pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
             matches!(error, Error::ExternalMessage { .. }).then(|| find_missing_space(text, lines, |_| true));
         missing_space.flatten().unwrap_or_else(|| YamlError { line, column, message: describe(&error) })
     })?;
+
     // Text alone is no configuration: the caller says so.
     let lost = if matches!(value.kind, ValueKind::String(_)) { None } else { find_lost_text(text) };
     lost.map_or(Ok(value), Err)
@@ -126,6 +128,7 @@ fn find_missing_space(text: &str, lines: Range<usize>, is_meant: impl Fn(&str) -
         let mut value = entry.chars().skip(name.len());
         let sign = value.next();
         let first = value.next();
+
         let is_address = first.is_none_or(|c| c == '/' || c.is_ascii_digit()) && !is_secret(name);
         let message = match sign {
             Some(':') if first.is_some_and(|c| c != ' ') && !is_address => {
@@ -134,6 +137,7 @@ fn find_missing_space(text: &str, lines: Range<usize>, is_meant: impl Fn(&str) -
             Some('=' | ' ') if is_secret(name) => "wanted a colon and a space after the key",
             _ => continue,
         };
+
         if !name.is_empty() && is_meant(name) {
             let column = line.chars().count() - entry.chars().count() + name.len() + 1;
             return Some(YamlError { line: n + 1, column, message: message.to_owned() });
@@ -158,12 +162,14 @@ fn find_lost_text(text: &str) -> Option<YamlError> {
             may_be_secret = matches!(event, Event::DocumentStart(..));
             continue;
         };
+
         if style == ScalarStyle::Plain && span.start.line() < span.end.line() {
             let missing_space = find_missing_space(text, span.start.line()..span.end.line(), is_secret);
             if missing_space.is_some() {
                 return missing_space;
             }
         }
+
         if may_be_secret && range.is_empty() && anchor != 0 {
             let (line, column) = position(text, text.get(..range.start)?.rfind('&')?);
             let message = "what begins with & names an anchor: quote it to have it as text".to_owned();

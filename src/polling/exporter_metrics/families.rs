@@ -80,11 +80,13 @@ pub(super) fn collect(
     if let Some(reload) = metrics.web_reload.get() {
         families.add_reload("web_config", "web configuration", reload, wall);
     }
+
     let samples = families
         .start("rediscluster_exporter_http_requests_total", "HTTP requests, by route and status code");
     for ((handler, code), count) in &*lock(&metrics.requests) {
         samples.push((vec![("handler", handler.clone()), ("code", code.to_string())], (*count).into()));
     }
+
     let connections = Arc::strong_count(&metrics.connections) - 1;
     families.add("rediscluster_exporter_http_connections", "Open HTTP connections", Some(connections));
     families.add(
@@ -120,6 +122,7 @@ impl Families {
                 samples.push((vec![("redis_cluster", cluster.to_string())], read(counters).into()));
             }
         }
+
         let samples =
             self.start("rediscluster_exporter_ask_errors_total", "Failed queries of nodes, by kind of error");
         for (cluster, counters) in clusters {
@@ -149,15 +152,18 @@ impl Families {
         let process = metrics.proc_files.read();
         let cpu = Some(process.cpu_seconds);
         self.add("process_cpu_seconds_total", "CPU time used by the exporter, user and system", cpu);
+
         let resident = process.resident_bytes;
         let total = process.virtual_bytes;
         self.add("process_resident_memory_bytes", "Resident memory size (/proc/self/statm)", resident);
         self.add("process_virtual_memory_bytes", "Virtual memory size (/proc/self/statm)", total);
         self.add("process_threads", "Threads (/proc/self/task)", process.threads);
+
         let open = process.open_fds;
         let max = process.max_fds;
         self.add("process_open_fds", "Open file descriptors (/proc/self/fd)", open);
         self.add("process_max_fds", "Maximum number of open file descriptors (RLIMIT_NOFILE, soft)", max);
+
         let started = metrics.started_at.map(|at| wall.to_wall_time(at).as_seconds());
         self.add("process_start_time_seconds", "Start time of the exporter, since the Unix epoch", started);
     }

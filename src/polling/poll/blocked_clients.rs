@@ -81,6 +81,7 @@ async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: D
     let (mut clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
     let changes = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
     let until = Instant::now() + wait;
+
     while clients.paused > 0 || Instant::now() < until {
         tokio::time::sleep(CONFIRMATION_TIME).await;
         let info = query_info(&mut client).await;
@@ -90,6 +91,7 @@ async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: D
         if clients.paused > 0 {
             break;
         }
+
         if info.unsigned("blocked_clients") > Some(clients.waiting) {
             let list = client.list_clients().await;
             clients =

@@ -13,17 +13,20 @@ use rce_cluster::model::log_message;
 pub(super) fn log_changes(previous: Option<&ClusterView>, result: &PollResult) {
     let cluster = &*result.cluster;
     result.history.changes.iter().for_each(|event| log_event(cluster, event));
+
     let previous_errors = previous.into_iter().flat_map(node_states);
     let failed: BTreeMap<_, _> = previous_errors.filter_map(|(node, error)| Some((node, error?))).collect();
     for (node, error) in node_states(&result.view) {
         log_node(cluster, &node, failed.get(&node).copied(), error);
     }
+
     if let Some(error) = result.view.out_of_files.first()
         && previous.is_none_or(|previous| previous.out_of_files.is_empty())
     {
         let nodes = result.view.out_of_files.len();
         tracing::error!(event = log_message::OUT_OF_FILES, cluster, nodes, reason = %error, "nodes are not queried: raise the limit of open files");
     }
+
     let is_up = find_cluster_state(&result.view);
     if is_up.is_some() && previous.and_then(find_cluster_state) != is_up {
         log_cluster(cluster, &result.view);

@@ -70,6 +70,7 @@ impl Prober {
             // A node that refuses INFO is not probed, so its last result gets old.
             let is_current = snapshot.info.is_ok() || probe == ConnectionProbe::Off;
             snapshot.connection_probe = if is_current { probe } else { ConnectionProbe::NoReply };
+
             let totals = self.connector.totals.get(&snapshot.target);
             snapshot.exporter_connections = totals.connections;
             snapshot.exporter_failed_logins = totals.failed_logins;
@@ -87,10 +88,12 @@ impl Prober {
             self.nodes.remove(target);
             return ConnectionProbe::NoReply;
         }
+
         let Some(node) = self.nodes.get_mut(target) else {
             let node = ProbedNode::new(Instant::now(), rand::random(), self.settings.slow_interval);
             return self.nodes.entry(target.clone()).or_insert(node).newest.clone();
         };
+
         if let Some(mut running) = node.running.take() {
             match running.try_recv() {
                 Ok(result) => node.add_result(result),
@@ -113,6 +116,7 @@ impl Prober {
             if !node.schedule_if_due(now, signs, self.settings) {
                 continue;
             }
+
             // A password that stays refused must not run `password_command` with every poll.
             let is_refused =
                 matches!(node.newest, ConnectionProbe::Failed { error: QueryError::Auth(_), .. });

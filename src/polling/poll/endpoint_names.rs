@@ -43,6 +43,7 @@ impl EndpointNames {
             results.retain(|name, _| self.waiting.binary_search(name).is_ok());
             self.waiting.retain(|name| is_slow_poll || !results.contains_key(name));
         }
+
         while self.lookups.len() < MAX_LOOKUPS
             && let Some(name) = self.waiting.pop()
         {

@@ -57,6 +57,7 @@ impl FurtherPings {
                 self.idle.push(connection);
             }
         }
+
         self.failed_at.retain(|_, at| now.duration_since(*at) < PAUSE_AFTER_FAILURE);
         self.idle.retain(|it| {
             let is_watched = now.duration_since(it.node.lock().waited_at) < WATCH_TIME;
@@ -72,6 +73,7 @@ impl FurtherPings {
         let Some(wait) = state.wait.as_mut().filter(|wait| may_send && wait.needs_further_ping()) else {
             return false;
         };
+
         let (client, permit) = match self.idle.iter().rposition(|it| it.client.target() == target) {
             Some(index) => {
                 let FurtherConnection { client, _permit: permit, .. } = self.idle.remove(index);
@@ -82,6 +84,7 @@ impl FurtherPings {
                 (NodeClient::new(target.clone(), Arc::clone(&self.connector)), permit)
             }
         };
+
         let connection = FurtherConnection { client, node: node.clone(), used_at: now(), _permit: permit };
         self.tasks.spawn(send_ping(wait.start_further_ping(connection.used_at), connection));
         wait.needs_other_nodes()

@@ -84,6 +84,7 @@ impl HostNameReader {
         if !self.task.is_empty() || self.cluster.service.skips_name_lookups {
             return;
         }
+
         self.next.retain(|id, _| can_have_name(view, *id));
         let mut due = Vec::new();
         let now = view.polled_at;
@@ -94,6 +95,7 @@ impl HostNameReader {
             let Some(ip) = ip.filter(|ip| *ip != Ipv4Addr::LOCALHOST && *ip != Ipv6Addr::LOCALHOST) else {
                 continue;
             };
+
             let known = self.next.get(&id).filter(|next| next.ip == ip).copied();
             let NextLookup { at, pause, .. } =
                 known.unwrap_or(NextLookup { ip, at: now, pause: FIRST_PAUSE });
@@ -103,6 +105,7 @@ impl HostNameReader {
                 due.push((id, ip));
             }
         }
+
         if !due.is_empty() {
             let resolver = Arc::clone(&self.resolver);
             let cluster = Arc::clone(&self.cluster);
@@ -136,6 +139,7 @@ async fn find_names(
     while let Some((ip, found)) = lookups.next().await {
         names.extend(found.map(|found| (ip, found)));
     }
+
     if addresses.values().any(|is_up| *is_up) {
         addresses.retain(|_, is_up| *is_up);
     }
@@ -143,6 +147,7 @@ async fn find_names(
         if addresses.keys().all(|ip| names.get(ip).is_some_and(|found| !found.is_empty())) {
             break;
         }
+
         let mut lookups = stream::iter(resolver.find_service_hosts(seed).await)
             .map(|host| async move { (resolver.resolve(&Address::new(&host, 0)).await, host) })
             .buffer_unordered(MAX_LOOKUPS);

@@ -122,12 +122,14 @@ impl KeyCounter {
         if self.running.is_some() {
             return;
         }
+
         let next = list_counted_nodes(view, &self.requested)
             .min_by_key(|(target, _)| schedule.node(target).next_key_count);
         let Some((target, node_table)) = next else { return };
         if schedule.node(target).next_key_count > due_at {
             return;
         }
+
         let known = view.snapshots_by_target();
         self.partial.retain(|target, _| known.contains_key(target));
         self.nodes.retain(|target, _| known.contains_key(target));
@@ -139,6 +141,7 @@ impl KeyCounter {
         if count.slots != slots && count.slots != SlotSet::all() {
             *count = start_count(slots);
         }
+
         let slots = count.slots.iter().skip(count.keys_by_slot.len()).collect();
         let (sender, parts) = unbounded_channel();
         let mut task = JoinSet::new();
@@ -154,6 +157,7 @@ impl KeyCounter {
             self.running = None;
             self.partial.clear();
         }
+
         self.requested.clone_from(&result.history.nodes_to_count);
         for target in
             result.history.nodes_to_count.iter().filter_map(|id| result.view.member(*id)?.replies_at())
@@ -163,6 +167,7 @@ impl KeyCounter {
                 node.next_key_count = node.next_key_count.min(now());
             }
         }
+
         schedule.count_slots.clear();
         for member in &result.view.members {
             let slots = result.view.slots_to_count(&result.history.migrations, member, MAX_MIGRATING_SLOTS);
@@ -194,6 +199,7 @@ impl KeyCounter {
             let Ok(part) = timeout_at(deadline.into(), running.parts.recv()).await else { break };
             self.add_part(part, schedule);
         }
+
         self.running = None;
         let overdue = QueryError::Timeout { during: "counting keys", after_ms: limit.as_millis() as u64 };
         for (target, _) in list_counted_nodes(view, &self.requested) {
@@ -211,10 +217,12 @@ impl KeyCounter {
             node.error = None;
             self.to_retry.push(replies.target.clone());
         }
+
         replies.exporter_commands += node.commands;
         if replies.error.is_some() {
             return;
         }
+
         if let Some(count) = node.complete.take() {
             replies.full_key_count = Ok(count);
         } else if let Some(uncounted) = &node.error {
@@ -281,6 +289,7 @@ async fn count_slots(
     let mut left = &slots[..];
     let mut size = 1;
     let mut fastest = Duration::MAX;
+
     loop {
         let slots = left.split_off(..size.min(left.len())).unwrap_or_default();
         let sent = Instant::now();
@@ -290,6 +299,7 @@ async fn count_slots(
         if parts.send(part).is_err() || is_over {
             return;
         }
+
         let took = sent.elapsed();
         fastest = fastest.min(took);
         let way = if fastest >= DISTANT { fastest } else { Duration::ZERO };

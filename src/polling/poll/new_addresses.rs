@@ -35,6 +35,7 @@ impl NewAddresses {
                 targets.push(target);
             }
         }
+
         targets.into_iter().filter(|target| !known.contains(target)).collect()
     }
 }

@@ -66,6 +66,7 @@ impl PolledNodes {
         let nodes = replies.iter().map(ClassifiedReplies::as_pair);
         let snapshots = poll_result::parse_all_nodes_with_causes(nodes, cache, previous);
         let mut polled = Self { replies, snapshots };
+
         if kept == Kept::UsedValues {
             polled.snapshots.iter_mut().filter_map(Arc::get_mut).for_each(NodeSnapshot::drop_command_texts);
         }
@@ -119,6 +120,7 @@ impl Nodes {
         if result.view.facts.charges_for_requests() || (service.skips_pings && service.skips_probes) {
             return Vec::new();
         }
+
         let mut nodes = Vec::with_capacity(result.view.members.len());
         for (member, load, requests) in izip!(&result.view.members, &history.loads, &history.requests) {
             let Some(client) = member.snapshot.as_ref().and_then(|it| self.clients.get(&it.target)) else {
@@ -127,6 +129,7 @@ impl Nodes {
             if let Some(usual) = load.usual_response {
                 client.idle.lock().path = Duration::from_secs_f64(usual);
             }
+
             let is_measured = !service.skips_pings && serves_clients(member, requests);
             nodes.push(PingedNode {
                 target: client.target().clone(),
@@ -168,6 +171,7 @@ impl Nodes {
             let client = self.clients.entry(target.clone());
             client.or_insert_with(|| NodeClient::new(target.clone(), Arc::clone(&self.connector)));
         }
+
         let mut connected = Vec::new();
         let unlimited = FuturesUnordered::new();
         for (target, client) in self.clients.iter_mut().filter(|(target, _)| targets.contains(*target)) {
@@ -181,6 +185,7 @@ impl Nodes {
             let query = async move { Box::pin(client.query_with_cause(options)).await };
             if is_limited { connected.push(query) } else { unlimited.push(query) }
         }
+
         let limit = ConcurrencyLimit::new(self.settings.concurrency, self.settings.timeout);
         let mut nodes = pin!(select(limit.run_all(connected), unlimited));
         let mut arrived = Arrived { unresolved: unresolved.len(), ..Arrived::default() };
@@ -198,6 +203,7 @@ impl Nodes {
                 ));
             }
         }
+
         unresolved.iter_mut().for_each(complete);
         arrived.unparsed.append(&mut unresolved);
         arrived
@@ -212,6 +218,7 @@ impl Nodes {
     ) -> PolledNodes {
         polled.append(self.parse_replies(history, unparsed).await);
         polled.sort(polled.snapshots.len() - unresolved);
+
         if schedule.is_large_cluster {
             self.renew_tables(&mut polled, schedule, history).await;
         } else {
@@ -242,15 +249,19 @@ impl Nodes {
     ) {
         let latest_start = Instant::now() + self.settings.timeout / 2;
         let half = self.settings.timeout / 2;
+
         schedule.choose_tables(&polled.snapshots, history.last_view.as_deref());
         let due = schedule.list_due_tables(&polled.snapshots);
         let changes = self.query_tables(due, polled, schedule, history, latest_start).await;
+
         schedule.spread_changes(&polled.snapshots, &changes);
         let due = schedule.list_due_tables(&polled.snapshots);
         self.query_tables(due, polled, schedule, history, latest_start).await;
+
         let claimants = schedule.list_claimants(&polled.snapshots);
         let changes = self.query_tables(claimants, polled, schedule, history, Instant::now() + half).await;
         schedule.spread_changes(&polled.snapshots, &changes);
+
         for snapshot in polled.snapshots.iter_mut().filter(|it| schedule.is_table_outdated(&it.target)) {
             Arc::make_mut(snapshot).is_table_outdated = true;
         }
@@ -284,6 +295,7 @@ impl Nodes {
                 });
             }
         }
+
         let limit = ConcurrencyLimit::new(LARGE_REPLIES_AT_ONCE, self.settings.timeout);
         // Parsed as they arrive: a thousand unparsed tables would take a hundred megabytes.
         let mut arrived = pin!(limit.run_all(queries));
@@ -294,6 +306,7 @@ impl Nodes {
             let mut snapshot =
                 add_growing_replies(first, &node.replies, node.error_cause, &mut history.parse_cache);
             schedule.record_query(&snapshot);
+
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
                 // A table that was known to be outdated shows nothing about those that were read since.
                 if !history
@@ -305,6 +318,7 @@ impl Nodes {
                     changes.add(then, now, history.last_view.as_deref());
                 }
             }
+
             if self.kept == Kept::UsedValues {
                 snapshot.share_pongs();
             }

@@ -40,6 +40,7 @@ impl OtherClusters {
         if index.has_ids(cluster, ids) {
             return;
         }
+
         index.remove(cluster);
         ids.iter().for_each(|id| index.clusters.entry(*id).or_default().push(Arc::clone(cluster)));
         index.ids.insert(Arc::clone(cluster), Arc::new(ids.clone()));
@@ -86,6 +87,7 @@ impl OtherClusters {
         if is_current && !own_ids.is_empty() && index.has_ids(cluster, own_ids) {
             return None;
         }
+
         last.0 = Some((index.version, now));
         let others = index.ids.iter().filter(|(name, _)| ***name != *cluster);
         Some(others.map(|(name, ids)| (Arc::clone(name), Arc::clone(ids))).collect())

@@ -41,6 +41,7 @@ impl ProblemLog {
         for (message, suppressed) in self.limit.release(now) {
             message.write(cluster, clock, Some(suppressed));
         }
+
         let events = result.history.event_log.list_seen_at(now).into_iter().cloned().map(Message::Event);
         let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(Message::Alert);
         for message in events.chain(alerts).chain(self.find_ended_incidents(&result.incidents)) {
@@ -64,6 +65,7 @@ impl ProblemLog {
         };
         let mut changed = Vec::from_iter(self.due_alerts.extract_if(.., has_ended));
         changed.iter_mut().for_each(|alert| alert.is_due = false);
+
         for alert in alerts.iter().filter(|alert| alert.is_due) {
             if !self.due_alerts.iter().any(|known| is_same(known, alert)) {
                 self.due_alerts.push(Alert { text: None, ..alert.clone() });
@@ -118,6 +120,7 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
     let node = record.event.topic();
     let text = record.event.to_phrase(None).map(|phrase| phrase.to_string());
     let text = text.unwrap_or_default();
+
     match &record.event {
         Event::FindingOpened { check, severity, subject, summary } => {
             let priority = severity.as_str();
@@ -234,6 +237,7 @@ fn log_alert(cluster: &str, alert: &Alert, suppressed: Option<u64>) {
     let priority = alert.severity.as_str();
     let [shard, node] =
         [&alert.place.shard, &alert.place.node].map(|name| Some(&**name).filter(|name| !name.is_empty()));
+
     if alert.is_due {
         tracing::warn!(
             event = log_message::ALERT_DUE,

@@ -48,6 +48,7 @@ impl ClientListReader {
         {
             return;
         }
+
         for traffic in &result.history.failover_traffic {
             let is_due = traffic.is_missing && traffic.is_redirected() && traffic.clients.is_none();
             if is_due && let Some(old) = result.view.member(traffic.old_primary) {
@@ -69,6 +70,7 @@ pub(super) async fn note_clients(result: &PollResult, connector: &Arc<Connector>
         }
     }
     replicas.sort_by(|one, other| other.1.total_cmp(&one.1));
+
     let mut notes = Vec::new();
     for (member, redirects) in replicas.into_iter().take(MAX_NOTES) {
         let clients = read_clients(member, Arc::clone(connector)).await;
@@ -98,6 +100,7 @@ pub(super) async fn list_clients<T>(
     if connected.is_none_or(|connected| connected > MAX_CLIENTS) {
         return Err(ListFailure::TooManyClients);
     }
+
     let mut client = NodeClient::new(member.replies_at().ok_or(ListFailure::Failed)?.clone(), connector);
     match client.list_clients().await.as_deref() {
         Some(Reply::Bulk(text)) => Ok((parse(text), client)),

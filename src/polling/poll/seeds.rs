@@ -98,6 +98,7 @@ impl Seeds {
     ) -> (BTreeSet<Target>, Vec<ClassifiedReplies>) {
         let uses_all = slow || last.is_none_or(|view| view.count_reachable() == 0);
         self.collect_results();
+
         let awaits_pod =
             last.is_some_and(|view| view.count_reachable() < view.members.len() && view.has_pods());
         if uses_all || (awaits_pod && self.resolving.is_empty()) {
@@ -107,11 +108,13 @@ impl Seeds {
             self.wait_for_names(limit).await;
             self.collect_results();
         }
+
         let targets = self.seeds.iter().flat_map(|seed| seed.targets.clone()).collect();
         let tried = std::mem::replace(&mut self.known_targets, targets);
         if !uses_all {
             return (&self.known_targets - &tried, Vec::new());
         }
+
         let failed = self.seeds.iter().filter_map(|seed| {
             Some(Replies::new(seed.seed.clone(), now()).with_error(seed.failure.clone()?.into()))
         });
@@ -162,6 +165,7 @@ impl Seeds {
             // The task panicked, and it is unknown which name it was for: all names may be tried again.
             return self.resolving.clear();
         };
+
         self.resolving.remove(&index);
         let seed = &mut self.seeds[index];
         seed.failure = None;

@@ -56,10 +56,12 @@ impl SlotMoveLog {
                 sum.changed_at = now;
                 continue;
             }
+
             due.push(Line { node: node.clone(), gained, lost });
             let line = Line { node: node.clone(), gained: 0, lost: 0 };
             self.0.insert(node.clone(), Sum { line, logged_at: now, changed_at: now });
         }
+
         let has_ended = |sum: &Sum| {
             now.seconds_since(sum.changed_at) >= QUIET_SECONDS
                 || now.seconds_since(sum.logged_at) >= MAX_SECONDS

@@ -60,6 +60,7 @@ impl HotSlotReader {
     ) {
         let busy = find_busy_nodes(result);
         known.retain(|target, _| busy.contains(target));
+
         let is_idle = self.tasks.is_empty();
         for target in busy {
             let node = schedule.node(&target);
@@ -103,6 +104,7 @@ pub(super) async fn read_primaries(
         (NodeClient::new(target.clone(), Arc::clone(connector)).query_slot_statistics().await, target)
     });
     let mut replies = stream::iter(queries).buffer_unordered(NODES_AT_ONCE);
+
     let mut by_node = BTreeMap::new();
     while let Some((reply, target)) = replies.next().await {
         let statistics = reply.map_err(|error| format!("CLUSTER SLOT-STATS of {target}: {error}"))?;

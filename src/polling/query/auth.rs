@@ -56,6 +56,7 @@ pub(super) fn list_logins(
 ) -> Result<Vec<Login>, QueryError> {
     let configured = credentials.password.as_ref().map(|password| read(password, "password")).transpose()?;
     let Some(password) = configured.or(printed) else { return Ok(Vec::new()) };
+
     let username = credentials.username.as_ref().map(|name| read(name, "user name")).transpose()?;
     let username: Option<SecretString> = username.map(|name| trim_line(name.expose_secret()).into());
     let passwords = [trim_line(password.expose_secret()), password.expose_secret()];
@@ -87,6 +88,7 @@ pub(super) fn check_auth(reply: &Reply) -> Result<(), ClassifiedError> {
             );
         }
     };
+
     let refusal = ClassifiedError::from_error_reply(code, text);
     let login_error = QueryError::Auth(format!("{code} {text}"));
     Err(match refusal.error {

@@ -160,6 +160,7 @@ impl Connector {
                 "this looks like a proxy: it replies to PING, and closes the connection at other commands";
             return Some(QueryError::Unsupported(text.to_owned()).with_cause(ErrorCause::Proxy));
         }
+
         let is_tls = !self.uses_tls() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
         is_tls.then(tls_port_error)
     }
@@ -207,6 +208,7 @@ impl Connector {
             }
             (Target::Tcp(address), Some(tls)) => self.connect_tls(tls, address, addresses, deadline).await?,
         };
+
         self.totals.update(target, |totals| totals.certificate_expiry = opened.1);
         Ok(opened)
     }
@@ -223,6 +225,7 @@ impl Connector {
         let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
         let target = Target::Tcp(address.clone());
         let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
+
         // On a plain port a server waits for the end of a line, and cannot be told from one that hangs.
         let test_late = async {
             tokio::time::sleep(deadline.remaining() / 2).await;
@@ -234,6 +237,7 @@ impl Connector {
                 true = test_late, if may_be_plain => Err(plain_port_error().into()),
             }
         };
+
         let error = match deadline.run(Step::Handshake, handshake).await? {
             Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
             Err(HandshakeError { reason, expired_at }) => {
@@ -243,12 +247,14 @@ impl Connector {
                 reason
             }
         };
+
         // With any other cause, such as a certificate, the server has shown that it speaks TLS.
         let may_lack_tls =
             matches!(error.cause, ErrorCause::PlainPort | ErrorCause::UnusableTlsFile | ErrorCause::Other);
         if !(is_ambiguous && may_lack_tls && is_plain_port(addresses, deadline).await) {
             return Err(error);
         }
+
         self.fallback.switch_to_plain(&self.cluster)?;
         Ok(without_tls(connect_any(addresses, deadline).await?))
     }
@@ -268,6 +274,7 @@ impl Connector {
             Ok(Err(error)) => return Err(error.into()),
             Err(_) => return Err(deadline.missed(Step::Resolve)),
         }
+
         let stream = connect_any(known, deadline).await?;
         self.totals.update(&Target::Tcp(address.clone()), |totals| totals.connections += 1);
         Ok(stream)
@@ -314,6 +321,7 @@ async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<Tcp
             Err(_) => errors.push(format!("{address}: no reply")),
         }
     }
+
     if deadline.remaining().is_zero() {
         return Err(deadline.missed(Step::Connect));
     }

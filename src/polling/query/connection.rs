@@ -171,6 +171,7 @@ impl Connection {
             }
             Commands::SlotStatistics(first, last) => request.add_slot_statistics(first, last),
         }
+
         self.requests += 1;
         if !self.last_replies.is_denied(CommandId::Ping) {
             request.add_marker(self.requests);
@@ -190,6 +191,7 @@ impl Connection {
                 }
             }
         }
+
         if !self.has_single_settings
             && let Some(Reply::Error { code, text }) = self.last_replies.get(CommandId::ConfigGet)
             && code == "ERR"
@@ -198,6 +200,7 @@ impl Connection {
             self.has_single_settings = true;
             self.last_replies.remove(CommandId::ConfigGet);
         }
+
         for id in CommandId::ALL {
             match id {
                 _ if !options.is_due(id, self.last_replies.get(id), cluster) => {}
@@ -216,10 +219,12 @@ impl Connection {
     ) -> Result<(Vec<Reply>, Timing), QueryFailure> {
         let mut reader = ReplyReader::new(&mut *self.stream);
         reader.skips_line = self.ping == PingState::Sent;
+
         let sent_at = system_clock::now();
         let sent = Instant::now();
         let replies = deadline.run(Step::FirstReply, reader.exchange(&request.bytes, request.len())).await;
         let response_time = reader.first_byte_at.map(|at| at.saturating_duration_since(sent));
+
         let reason = match replies {
             Ok(Some(replies)) => {
                 self.is_broken = replies.len() > request.len();

@@ -16,6 +16,7 @@ pub(super) fn disconnect_reason(received: &Received, has_password: bool) -> Clas
     if let Some(limit) = received.exceeded_limit {
         return QueryError::TooLarge { limit_bytes: limit as u64 }.into();
     }
+
     let error = received.error.as_ref();
     let tls_error = error.and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
     if let Some(error) = tls_error {
@@ -24,6 +25,7 @@ pub(super) fn disconnect_reason(received: &Received, has_password: bool) -> Clas
     if let Some(reason) = reason_by_first_bytes(&received.first_bytes, has_password) {
         return reason;
     }
+
     let size = received.size;
     let Some(error) = error else {
         let start = shown(&received.first_bytes, has_password);
@@ -31,6 +33,7 @@ pub(super) fn disconnect_reason(received: &Received, has_password: bool) -> Clas
         let text = format!("unreadable within the first {bytes} with {start}");
         return QueryError::Protocol(text).into();
     };
+
     let bytes = format_count(size, "byte");
     let (text, cause) = match (error.kind(), size) {
         (io::ErrorKind::UnexpectedEof, 0) => {

@@ -34,11 +34,13 @@ impl Responses {
             let total_keys = node_keys.into_iter().min().unwrap_or_default();
             return Ok(KeyCount { total_keys, slots, keys_by_slot });
         }
+
         let slots = self.slot_keys.into_iter();
         let slots = slots.map(|(_, reply)| self.timing.command_reply(CommandId::CountKeysInSlot, reply));
         let mut failed: Vec<_> = self.command_replies.into_iter().chain(slots).collect();
         failed.retain(|reply| reply.reply.unsigned().is_none());
         failed.dedup_by_key(|reply| reply.command);
+
         let error = failed.first().map_or_else(|| QueryError::Protocol("no reply".to_owned()), error_of);
         failed.retain(|reply| matches!(error_of(reply), QueryError::Denied(_) | QueryError::Unsupported(_)));
         Err(KeyCountError { error, refusals: failed })

@@ -71,6 +71,7 @@ impl LastReplies {
                 (None, _) => {}
             }
         }
+
         // Others may have been granted together with it.
         if has_new_permission {
             self.remove_denials(|_| true);

@@ -56,6 +56,7 @@ impl AsyncRead for LimitedStream {
         let this = self.get_mut();
         let start = buffer.filled().len();
         let result = ready!(Pin::new(&mut this.stream).poll_read(task, buffer));
+
         let mut recording = this.recording.lock().unwrap_or_else(PoisonError::into_inner);
         match (result, &buffer.filled()[start..]) {
             (Err(error), _) => recording.received.error = Some(error),
@@ -66,6 +67,7 @@ impl AsyncRead for LimitedStream {
                 Err(DecodeError::Malformed) => {}
             },
         }
+
         buffer.set_filled(start);
         Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()))
     }

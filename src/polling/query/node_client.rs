@@ -103,6 +103,7 @@ impl NodeClient {
         if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
             return replies.with_error(backoff.error.clone());
         }
+
         let cluster = Arc::clone(&self.connector.cluster);
         let result = self.send(Commands::Due(options, &cluster)).await;
         self.sent_pings = self.idle.lock().sent_pings;
@@ -112,6 +113,7 @@ impl NodeClient {
                 return Replies { response_time, duration: started.elapsed(), ..replies }.with_error(reason);
             }
         };
+
         replies.queried_at = responses.timing.sent_at;
         replies.response_time = responses.timing.response_time;
         replies.duration = responses.timing.duration;
@@ -200,6 +202,7 @@ impl NodeClient {
             true => 0.0,
             false => self.connector.cluster.limits.certificate_remaining_seconds,
         };
+
         let open = self.idle.lock().take_for_query(certificate_seconds);
         if let Some(connection) = open {
             match self.send_over(connection, commands, deadline).await {
@@ -209,6 +212,7 @@ impl NodeClient {
                 result => return result,
             }
         }
+
         // Boxed because it is rare: otherwise the futures of all queries would have space for it.
         let result = Box::pin(self.connect_and_send(commands, deadline)).await;
         let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
@@ -243,6 +247,7 @@ impl NodeClient {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.log_in_and_send(logins.first(), commands, deadline).await;
         let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+
         let second = self.log_in_and_send(Some(other), commands, deadline).await;
         if second.is_ok() {
             self.connector.prefer_login(other);
@@ -260,6 +265,7 @@ impl NodeClient {
         let mut connection = Box::new(self.connect(login, deadline).await?);
         self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
+
         if let (Commands::Due(..), Err(QueryFailure { reason, .. })) = (commands, &mut result)
             && matches!(reason.error, QueryError::Connect(_))
             && self.replies_to_single_ping(login, deadline).await
@@ -268,6 +274,7 @@ impl NodeClient {
             *reason = QueryError::Connect(text.to_owned()).with_cause(ErrorCause::RepliesCutOff);
             return result;
         }
+
         match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),
             Err(reason @ ClassifiedError { error: QueryError::Connect(_), .. })
@@ -280,6 +287,7 @@ impl NodeClient {
             }
             Err(reason) => self.connector.record_failed_login(&self.target, login, reason),
         }
+
         if let Err(failure) = &result {
             self.connector.review_fallback(failure.reason.cause, &self.addresses, deadline).await;
         }
@@ -323,9 +331,11 @@ impl NodeClient {
         let response_time =
             result.as_ref().map_or_else(|failure| failure.response_time, |(_, it)| it.response_time);
         self.idle.lock().end_request(response_time.map(|time| sent_at.plus(time)));
+
         let (replies, timing) = result?;
         self.commands += replies.len() as u64;
         self.connector.totals.count_denials(&self.target, &replies);
+
         let responses = request.assign(replies, timing);
         self.idle.lock().connection = responses.is_ok().then_some(connection);
         responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })

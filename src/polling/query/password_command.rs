@@ -118,10 +118,12 @@ async fn run(program: &PasswordProgram) -> Result<SecretString, String> {
     command.args(&program.arguments).kill_on_drop(true);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut process = command.spawn().map_err(|error| format!("cannot be run: {error}"))?;
+
     let output = process.stdout.take();
     let errors = process.stderr.take();
     let (output, errors) = try_join(read_output(output), read_output(errors)).await?;
     let status = process.wait().await.map_err(|error| error.to_string())?;
+
     let password = decode_secret(output).ok_or_else(|| "the output is not UTF-8".to_owned());
     if !status.success() {
         return Err(format!("{status}{}", describe_errors(&errors, password.as_ref().ok())));

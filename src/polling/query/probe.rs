@@ -52,6 +52,7 @@ impl Probe {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.connect(logins.first()).await;
         let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+
         let second = self.connect(Some(other)).await;
         if second.is_ok() {
             self.connector.prefer_login(other);
@@ -75,6 +76,7 @@ impl Probe {
         if let Err(reason) = &mut result {
             self.connector.record_failed_login(&self.target, login, reason);
         }
+
         if !matches!(result, Err(ClassifiedError { error: QueryError::Rejected(_), .. })) {
             self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
         }
@@ -89,12 +91,14 @@ async fn log_in_and_send(stream: LimitedStream, login: Option<&Login>, id: Comma
     if let Some(login) = login {
         settings = login.add_to(settings);
     }
+
     let config = AsyncConnectionConfig::new().set_response_timeout(None);
     let Ok((mut connection, driver)) =
         MultiplexedConnection::new_with_config(&settings, stream, config).await
     else {
         return false;
     };
+
     let command = command(id.definition().args);
     let mut reply = std::pin::pin!(connection.send_packed_command(&command));
     // The driver ends when the connection does, and may have delivered the reply before.
@@ -118,12 +122,14 @@ fn check_replies(
             result => result?,
         }
     }
+
     if let Some(Reply::Error { code, text }) = replies.next() {
         let reason = ClassifiedError::from_error_reply(&code, &text);
         if matches!(reason.error, QueryError::Rejected(_) | QueryError::Auth(_)) {
             return Err(reason);
         }
     }
+
     if has_reply? { Ok(()) } else { Err(disconnect_reason(&received, has_login)) }
 }
 

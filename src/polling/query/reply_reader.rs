@@ -97,6 +97,7 @@ impl<'a> ReplyReader<'a> {
             self.received.error = Some(result.err().unwrap_or(io::ErrorKind::UnexpectedEof.into()));
             return Poll::Ready(None);
         }
+
         while self.skips_line
             && let Some(byte) = arrived.split_off_first()
         {
@@ -105,6 +106,7 @@ impl<'a> ReplyReader<'a> {
         if arrived.is_empty() {
             return Poll::Ready(Some(()));
         }
+
         self.first_byte_at.get_or_insert_with(Instant::now);
         self.received.add(arrived);
         loop {

@@ -159,6 +159,7 @@ impl Request {
                 ExpectedReply::Marker(marker) => check_marker(&marker, &reply)?,
             }
         }
+
         if !settings.is_empty() {
             command_replies.push(timing.command_reply(CommandId::ConfigGet, merge_settings(settings)));
         }

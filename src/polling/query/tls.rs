@@ -76,12 +76,14 @@ impl TlsClient {
                 "{name:?} is neither a DNS name nor an IP address"
             )))
         })?;
+
         let Loaded { config, exporter_end } = self.load()?;
         let stream = TlsConnector::from(config).connect(name, stream).await;
         let stream = stream.map_err(|error| HandshakeError {
             reason: classify_handshake_error(&error),
             expired_at: find_expiry(&error),
         })?;
+
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let server = certificate.and_then(|certificate| not_after(certificate));
         Ok((stream, CertificateExpiry { server, exporter: exporter_end }))
@@ -93,12 +95,14 @@ impl TlsClient {
         for file in [ca_file, cert_file, key_file].into_iter().flatten() {
             watched_files.add(file);
         }
+
         let mut cache = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((cached_files, loaded)) = &*cache
             && *cached_files == watched_files
         {
             return Ok(loaded.clone());
         }
+
         let config = client_config(&self.settings, &self.seed_names).map(Arc::new).map_err(|error| {
             let text = format!("unusable file of the exporter: {error}");
             QueryError::Tls(text).with_cause(ErrorCause::UnusableTlsFile)
@@ -106,6 +110,7 @@ impl TlsClient {
         // It was read a moment ago. If it is gone by now, only its expiry is unknown.
         let own = cert_file.as_deref().and_then(|file| certificates(file).ok());
         let exporter_end = own.and_then(|chain| not_after(chain.first()?));
+
         let loaded = Loaded { config, exporter_end };
         *cache = Some((watched_files, loaded.clone()));
         Ok(loaded)
@@ -131,6 +136,7 @@ fn client_config(settings: &Tls, seed_names: &[ServerName<'static>]) -> Result<C
     let builder = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?;
+
     let algorithms = provider.signature_verification_algorithms;
     let by_authority = if settings.insecure_skip_verify {
         None
@@ -141,6 +147,7 @@ fn client_config(settings: &Tls, seed_names: &[ServerName<'static>]) -> Result<C
     };
     let verifier = NodeVerifier { by_authority, seed_names: seed_names.to_vec(), algorithms };
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+
     let mut config = match (&settings.cert_file, &settings.key_file) {
         (Some(cert_file), Some(key_file)) => {
             let identity = SingleCertAndKey::from(tls_files::read_identity(cert_file, key_file)?);
@@ -148,6 +155,7 @@ fn client_config(settings: &Tls, seed_names: &[ServerName<'static>]) -> Result<C
         }
         _ => builder.with_no_client_auth(),
     };
+
     // In a resumed session the server presents no certificate, so one that has expired since would go unnoticed.
     config.resumption = Resumption::disabled();
     Ok(config)

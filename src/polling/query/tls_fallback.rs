@@ -30,6 +30,7 @@ impl TlsFallback {
             );
             return Err(QueryError::Tls(text).with_cause(ErrorCause::PlainPort));
         }
+
         if !self.is_plain.swap(true, Relaxed) {
             let cluster = &*cluster.name;
             tracing::warn!(

@@ -15,6 +15,7 @@ pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSe
     let claims = Vec::from_iter(
         snapshots.iter().enumerate().filter_map(|(index, node)| Some((index, node.own_row()?))),
     );
+
     let mut claimed = SlotSet::new();
     let mut conflicting = SlotSet::new();
     // A seed can be a second address of a node.
@@ -27,6 +28,7 @@ pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSe
         claimed.insert_all(&row.slots);
     }
     let conflicting = conflicting.difference(confirmed);
+
     let newest = snapshots.iter().flat_map(|node| &node.cluster_nodes).max_by_key(|reply| reply.queried_at);
     let mut nodes = Vec::new();
     for (index, own) in claims {
@@ -35,6 +37,7 @@ pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSe
         let disputed = own.slots.intersection(&conflicting).union(&given.unwrap_or_default());
         nodes.extend(disputed.iter().next().map(|slot| (slot, index)));
     }
+
     nodes.sort_unstable();
     nodes.into_iter().map(|(_, index)| index).collect()
 }

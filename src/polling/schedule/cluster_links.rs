@@ -54,6 +54,7 @@ impl LastQuery {
     ) -> Option<DueReason> {
         let if_not_recent = (self.poll < last_slow_poll).then_some(DueReason::Periodic);
         let Some(snapshot) = snapshot else { return if_not_recent };
+
         match &snapshot.bus_links {
             Ok(_) if self.may_have_changed(snapshot, full_ratio) => Some(DueReason::Changed),
             Ok(_) if self.is_idle(snapshot, nodes) && last_slow_poll < self.poll + IDLE_POLLS => None,

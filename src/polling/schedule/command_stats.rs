@@ -58,6 +58,7 @@ impl Signs {
         let (keys, _) = snapshot.count_keys()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
         let replication = snapshot.replication.as_ref().ok();
+
         Some(Self {
             at: snapshot.queried_at,
             errors: snapshot.count_errors_without_redirects(),
@@ -104,6 +105,7 @@ impl CommandStatsSchedule {
         if has_new_errors || last.is_some_and(|last| last.is_replica != now.is_replica) {
             self.read_until = now.at.plus(READING_TIME);
         }
+
         let (replicas, complete_at) = self.replicas;
         if now.replicas >= replicas
             || now.is_replica
@@ -111,6 +113,7 @@ impl CommandStatsSchedule {
         {
             self.replicas = (now.replicas, now.at);
         }
+
         let is_watched = now.at < self.read_until || now.replicas < self.replicas.0;
         self.is_due = is_watched && (has_new_errors || self.next_reading <= now.at);
         if self.is_due {
@@ -118,11 +121,13 @@ impl CommandStatsSchedule {
         }
         // The calls of MIGRATE and RESTORE-ASKING show whether keys move.
         self.is_due |= now.has_open_slot && !now.is_replica;
+
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
         // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
         self.is_due |= now.handover_requests != last.handover_requests || last.is_replica != now.is_replica;
         // Those of DUMP show whether somebody has saved a former primary before its sync.
         self.is_due |= now.is_link_up && !last.is_link_up;
+
         let seconds = now.at.seconds_since(last.at);
         let Some((commands, busy)) =
             measure_growth(now.commands, last.commands).zip(measure_growth(now.busy, last.busy))

@@ -65,10 +65,12 @@ pub(super) fn find_outdated<'a>(
     let flagged =
         Vec::from_iter(flagged.filter(|row| row.is_flagged() || row.address.is_none()).map(|row| row.id));
     let common = most_common_summary(snapshots);
+
     let mut migrating = BTreeSet::new();
     for own in snapshots.iter().flat_map(|snapshot| &snapshot.cluster_nodes) {
         migrating.extend(own.open_slots.iter().flat_map(|open| [own.myself, open.peer]));
     }
+
     let mut due = Vec::new();
     let mut deviating = Vec::new();
     for snapshot in snapshots.iter().filter(|snapshot| snapshot.cluster_info.is_ok()) {
@@ -90,6 +92,7 @@ pub(super) fn find_outdated<'a>(
             }
         }
     }
+
     deviating.sort_unstable();
     due.extend(deviating.into_iter().take(DEVIATING_PER_POLL).map(|(_, target)| (target, TableDue::InTurn)));
     due

@@ -20,6 +20,7 @@ pub(super) fn remove_secrets(cluster: &mut Keys) -> Vec<String> {
     if let Some(username) = seeds.iter().find_map(|seed| seed.username.as_ref()) {
         cluster.insert("username".to_owned(), username.expose_secret().into());
     }
+
     let mut tasks = Vec::new();
     let password = given.clone().or_else(|| read_password_file(cluster));
     let may_be_password = match (cluster.get("username"), &password) {
@@ -31,6 +32,7 @@ pub(super) fn remove_secrets(cluster: &mut Keys) -> Vec<String> {
         let task = add_file(cluster, &name, "username");
         tasks.push(format!("{task}; or remove username_file if the cluster has only a password"));
     }
+
     if given.is_some() {
         tasks.push(add_file(cluster, &name, "password"));
     }

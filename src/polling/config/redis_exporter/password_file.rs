@@ -32,6 +32,7 @@ impl PasswordFile {
         let (Ok(Ok(text)), Ok(path)) = (text, std::path::absolute(path)) else {
             return Ok(Self::Unreadable);
         };
+
         let text = text.trim_start();
         let passwords: BTreeMap<String, String> = match serde_json::from_str(text) {
             Ok(passwords) => passwords,
@@ -43,6 +44,7 @@ impl PasswordFile {
             }
             Err(_) => return Ok(Self::Plain(path, text.into())),
         };
+
         let mut groups: Vec<Vec<Seed>> = Vec::new();
         for (address, password) in passwords {
             let mut seed: Seed =

@@ -35,16 +35,19 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
     if seeds.is_empty() {
         section.inconsistent("seeds", "missing: wanted at least one address such as 10.0.0.1:6379");
     }
+
     let credentials = credentials(section, &raw, &mut seeds);
     check_size(section, raw.expect.0);
     let checks: BTreeMap<_, _> = raw.checks.into_iter().map(|(code, Keys(check))| (code, check)).collect();
     check_codes(section, &checks);
     let tls = tls(section, raw.tls, &seeds);
+
     let facts = raw.service_facts.0;
     if let Some(ratio) = facts.maxmemory_ratio.filter(|ratio| *ratio <= 0.0 || *ratio > 1.0) {
         section
             .invalid("service_facts.maxmemory_ratio", format!("{ratio}: wanted more than 0 and at most 1"));
     }
+
     let seed_hosts = seeds.iter().filter_map(|seed| seed.target.host()).map(str::to_owned).collect();
     let name = name(section, raw.name);
     let operator = Operator {
@@ -60,6 +63,7 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
             .find(|seed| seed.named_address().is_some())
             .cloned(),
     };
+
     Cluster {
         name,
         credentials,
@@ -146,11 +150,13 @@ fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) 
     if seeds.iter().any(|seed| seed.has_lone_word) {
         section.warn("seeds", seed::LONE_WORD);
     }
+
     let usernames: Vec<_> = seeds.iter().flat_map(|seed| &seed.username).collect();
     let passwords: Vec<_> = seeds.iter().flat_map(|seed| &seed.password).collect();
     let password_command = password_program(section, raw, !passwords.is_empty());
     let username = only_secret(section, "username", &raw.username, &raw.username_file, &usernames);
     let password = only_secret(section, "password", &raw.password, &raw.password_file, &passwords);
+
     if username.is_some() && !has_key && passwords.is_empty() {
         section.inconsistent("username", "a user without password, password_file or password_command");
     }
@@ -169,6 +175,7 @@ fn only_secret(
     if distinct.len() > 1 {
         section.invalid("seeds", format!("the seeds name different {what}s: wanted one"));
     }
+
     match (value, file, in_seeds.first()) {
         (Some(value), ..) if value.expose_secret().is_empty() => {
             section.invalid(what, "empty: leave the key out");
@@ -193,6 +200,7 @@ fn only_secret(
 fn password_program(section: &mut Section<'_>, raw: &RawCluster, in_seeds: bool) -> Option<PasswordProgram> {
     let mut words = raw.password_command.as_ref()?.iter().map(|Text(word)| word.clone());
     let program = words.next().unwrap_or_default();
+
     let message = if raw.password.is_some() || raw.password_file.is_some() {
         let other = if raw.password.is_some() { "password" } else { "password_file" };
         format!("{other} and password_command are both given: wanted one")
@@ -229,11 +237,13 @@ fn tls(section: &mut Section<'_>, key: TlsKey, seeds: &[Seed]) -> Option<Tls> {
             "false, but the seeds are rediss:// or valkeys://, which is with TLS: wanted one of both",
         );
     }
+
     let tls = match key {
         TlsKey::On(tls) => tls,
         TlsKey::Empty => Tls { is_ambiguous: !has_tls_seed, ..Tls::default() },
         TlsKey::Absent | TlsKey::Off => return has_tls_seed.then(Tls::default),
     };
+
     if tls.cert_file.is_some() != tls.key_file.is_some() {
         section.inconsistent("tls", "cert_file and key_file go together");
     }
@@ -278,6 +288,7 @@ fn check_codes(section: &mut Section<'_>, checks: &BTreeMap<String, CheckSetting
         let name = code.to_lowercase();
         let without_prefix = name.trim_start_matches("rediscluster");
         let of_alert = codes.clone().find(|known| known.replace('_', "") == without_prefix);
+
         let message = match (of_alert, suggest(code, codes.clone())) {
             (Some(known), _) => format!("found the name of an alert, wanted that of its check: write `{known}`"),
             (_, similar @ Suggestion::Similar(_)) => format!("unknown check, {similar}"),

@@ -29,6 +29,7 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
                 warnings.push((key.to_owned(), format!("{}: {error}", describe_path(path))));
             }
         }
+
         if let Some(tls) = &cluster.tls {
             warnings.extend(tls.is_ambiguous.then(|| ("tls".to_owned(), tls_key::AMBIGUOUS.to_owned())));
             let files = [&tls.ca_file, &tls.cert_file, &tls.key_file];
@@ -36,6 +37,7 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
                 warnings.extend_from_slice(by_files.entry(files).or_insert_with(|| check_tls_files(tls)));
             }
         }
+
         for (key, message) in warnings {
             report.warn(format!("clusters[{n}].{key}"), message);
         }

@@ -90,6 +90,7 @@ impl ClientCertVerifier for Verifier {
                 by_authority.verify_client_cert(end_entity, intermediates, now)?;
             }
         }
+
         if let Some(allowed) = &self.allowed_names {
             let names = alternative_names(&parse(end_entity)?);
             if !names.iter().any(|name| allowed.contains(name)) {

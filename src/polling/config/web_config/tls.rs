@@ -57,6 +57,7 @@ impl Validator<'_> {
         if *raw == RawServerTls::default() {
             return None;
         }
+
         let chain = self.pem("cert", &raw.cert, &raw.cert_file, tls_files::parse_certificates);
         let key = self.pem("key", &raw.key, &raw.key_file, tls_files::parse_key);
         for (what, text, file) in [("cert", &raw.cert, &raw.cert_file), ("key", &raw.key, &raw.key_file)] {
@@ -65,6 +66,7 @@ impl Validator<'_> {
                 self.section.inconsistent(&format!("{what}_file"), message);
             }
         }
+
         let provider = self.provider(raw);
         let verifier = self.client_verifier(raw);
         let versions = self.versions(raw)?;
@@ -84,6 +86,7 @@ impl Validator<'_> {
         {
             return None;
         }
+
         let name = if raw.key_file.is_some() { "key_file" } else { "key" };
         let mut config = builder
             .with_client_cert_verifier(verifier)
@@ -128,6 +131,7 @@ impl Validator<'_> {
                 (&*file_key, tls_files::read_pem(path, parse))
             }
         };
+
         parsed.map_err(|message| self.section.invalid(key, message)).ok()
     }
 
@@ -169,6 +173,7 @@ impl Validator<'_> {
             provider.cipher_suites.retain(|suite| suite.tls13().is_some());
             provider.cipher_suites.extend(chosen.into_iter().filter(|suite| suite.tls13().is_none()));
         }
+
         if let Some(names) = raw.curve_preferences.as_ref().filter(|names| !names.is_empty()) {
             let chosen =
                 self.choose("curve_preferences", "curve", names, CURVES.to_vec(), &[NOT_OFFERED_CURVE])?;
@@ -206,6 +211,7 @@ impl Validator<'_> {
                 has_unknown = true;
             }
         }
+
         if chosen.is_empty() && !has_unknown {
             let offered: Vec<&str> = known.iter().map(|(known, _)| *known).collect();
             let message = format!("no {kind} of these is offered: wanted one of {}", offered.join(", "));
@@ -220,6 +226,7 @@ impl Validator<'_> {
         let authorities =
             self.pem("client_ca", &raw.client_ca, &raw.client_ca_file, tls_files::parse_certificates);
         let names_authorities = given(&raw.client_ca).or(given(&raw.client_ca_file)).is_some();
+
         let text = given(&raw.client_auth_type).unwrap_or_default();
         let Some((requested, mandatory, verified)) = client_certificates::auth_type(text) else {
             let wanted = client_certificates::AUTH_TYPES.join(", ");
@@ -227,6 +234,7 @@ impl Validator<'_> {
             self.section.invalid("client_auth_type", message);
             return None;
         };
+
         if !requested && (names_authorities || raw.client_allowed_sans.is_some()) {
             let key = match (names_authorities, given(&raw.client_ca).is_some()) {
                 (true, true) => "client_ca",
@@ -243,6 +251,7 @@ impl Validator<'_> {
         if !requested {
             return Some(Arc::new(NoClientAuth));
         }
+
         let by_authority = verified.then(|| authority_verifier(authorities.as_deref())).transpose();
         let by_authority = by_authority.map_err(|(key, message)| self.section.invalid(key, message)).ok()?;
         let names = raw.client_allowed_sans.clone();

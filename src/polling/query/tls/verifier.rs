@@ -61,6 +61,7 @@ impl ServerCertVerifier for NodeVerifier {
         let Some(key) = self.find_unverified_key(certificate) else {
             return verify_tls12_signature(message, certificate, signature, &self.algorithms);
         };
+
         // rustls has no function for a bare key in TLS 1.2, where a scheme stands for several algorithms.
         let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
         let schemes = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signature.scheme);
