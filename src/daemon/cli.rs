@@ -268,6 +268,7 @@ impl Cli {
             Some(Subcommand::Healthcheck) => seeds = vec!["localhost".to_owned()],
             _ => {}
         }
+
         let flags = self.flags.given_flags();
         let mut sources = Sources { file: self.flags.config_file.clone(), flags, seeds, environment };
         match &self.command {

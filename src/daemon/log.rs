@@ -114,6 +114,7 @@ where
         if self.has_priorities.load(Relaxed) {
             out.write_str(journal::write_priority(*event.metadata().level()))?;
         }
+
         let format = **self.format.load();
         let [start, separator, end] = if format == LogFormat::Json { ["{", ",", "}"] } else { ["", " ", ""] };
         for (index, (key, value)) in line.fields.iter().enumerate() {
@@ -147,6 +148,7 @@ impl LogLine {
                 ("msg", Value::from("")),
             ],
         };
+
         let target = metadata.target();
         if !matches!(
             target.split("::").next().and_then(|name| name.strip_prefix(CRATE)),

@@ -65,6 +65,7 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
     let mut hangups = signal(SignalKind::hangup())?;
     // By default this signal kills a process that exceeds its limit for the size of files. With a handler, only the save fails.
     let _file_too_large = signal(SignalKind::from_raw(Signal::XFSZ.as_raw()))?;
+
     let access = config.web.config_file.as_deref().map(AccessControl::open).transpose()?;
     let listeners = listen(config)?;
     log_warnings(config);
@@ -73,12 +74,14 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
     let exporter_metrics = Arc::new(ExporterMetrics::new(names, now()));
     let mut poll_loops = PollLoops::new(Arc::clone(&exporter_metrics));
     let clusters: Clusters = Arc::new(ArcSwap::from_pointee(poll_loops.apply(config).await));
+
     let (reload_sender, mut reload_requests) = mpsc::channel(4);
     let reload_sender = config.web.enable_lifecycle.then_some(reload_sender);
     let app = AppState::new(Arc::clone(&clusters), Arc::clone(&exporter_metrics), reload_sender)
         .with_access_control(access);
     let web_server = WebServer::start(Arc::new(app), &config.web, listeners);
     let mut running = RunningExporter { exporter_metrics, clusters, poll_loops, web_server, log };
+
     let systemd = SystemdNotifier::default();
     let clusters = Arc::clone(&running.clusters);
     let reload = async {
@@ -95,6 +98,7 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
             drop(reply.map(|reply| reply.send(result)));
         }
     };
+
     let shutdown = async {
         let signal = tokio::select! {
             _ = terminate.recv() => "SIGTERM",
@@ -104,6 +108,7 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
         tracing::info!(event = log_message::STOPPING, signal, "stopping");
     };
     systemd.notify_until(clusters, shutdown).await;
+
     // Open requests are still answered, with the last results.
     tokio::join!(running.poll_loops.stop(), running.web_server.stop());
     tracing::info!(event = log_message::STOPPED, "stopped");
@@ -144,10 +149,12 @@ impl RunningExporter {
             tracing::error!(event = log_message::CONFIG_REJECTED, %errors, "configuration not reloaded, the previous one stays in use");
             errors.to_string()
         })?;
+
         self.clusters.store(Arc::new(self.poll_loops.apply(&config).await));
         self.log.apply(&config.log);
         log_warnings(&config);
         let unchanged = self.web_server.apply(&config.web);
+
         self.exporter_metrics.reload.record(true, now());
         self.exporter_metrics.restart_required.store(!unchanged.is_empty(), Relaxed);
         tracing::info!(

@@ -76,6 +76,7 @@ impl Storage {
             tracing::warn!(event = log_message::STATE_NOT_READ, cluster = name, %error, "state file not read");
             return None;
         };
+
         let Loaded { history, saved_at, former_file, .. } = *loaded.ok()?;
         let file = former_file.map(|path| path.display().to_string());
         let saved_at = saved_at.to_rfc3339();

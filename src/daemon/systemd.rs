@@ -73,6 +73,7 @@ impl SystemdNotifier {
         }
         send(&[NotifyState::Ready]);
         self.ready.store(true, Relaxed);
+
         let Some(watchdog) = sd_notify::watchdog_enabled() else { return std::future::pending().await };
         let mut last_sent = None;
         loop {

@@ -23,12 +23,14 @@ pub fn write_completions(shell: CompletedShell) -> String {
         CompletedShell::Zsh => Shell::Zsh,
         CompletedShell::Fish => Shell::Fish,
     };
+
     // Without the seeds of the default command: zsh would take the first word for a seed, and never for a command.
     let program = Cli::command();
     let mut command = Command::new(PROGRAM)
         .version(env!("CARGO_PKG_VERSION"))
         .args(program.get_arguments().filter(|argument| !argument.is_positional()).cloned())
         .subcommands(program.get_subcommands().cloned());
+
     let mut script = Vec::new();
     clap_complete::generate(generator, &mut command, PROGRAM, &mut script);
     let script = String::from_utf8_lossy(&script);

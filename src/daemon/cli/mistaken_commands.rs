@@ -61,6 +61,7 @@ pub fn explain_mistaken_command(seed: &str) -> Option<String> {
             format!("did you mean the command `{command}`?")
         }
     };
+
     Some(format!(
         "there is no such command, and no host of this name can be resolved: {answer}\n\
          If it is a host that can be resolved later, add the port, as in HOST:6379"

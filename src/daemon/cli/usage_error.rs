@@ -19,6 +19,7 @@ pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
             error.insert(kind, ContextValue::String("…".to_owned()));
         }
     }
+
     if error.kind() == ErrorKind::UnknownArgument
         && let Some(ContextValue::String(unknown)) = error.get(ContextKind::InvalidArg)
     {
@@ -51,6 +52,7 @@ fn find_flag_name(argument: &str) -> Option<&str> {
     if !name.chars().all(|c| c.is_ascii_lowercase() || SEPARATORS.contains(&c)) || name.len() > 60 {
         return None;
     }
+
     let mut flags = vec!["help".to_owned(), "version".to_owned()];
     list_flags(&Cli::command(), &mut flags);
     let words = flags.iter().flat_map(|flag| flag.split(SEPARATORS)).chain(OTHER_WORDS.split(' '));

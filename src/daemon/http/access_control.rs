@@ -88,6 +88,7 @@ impl AccessControl {
         if users.is_empty() {
             return Admission::Full;
         }
+
         let Some((name, password)) = credentials(headers) else {
             return unauthorized();
         };

@@ -65,6 +65,7 @@ impl PasswordChecker {
         {
             return PasswordResult::Correct;
         }
+
         let Some(hash) = known.or_else(|| users.some_hash(self.seed(name))) else {
             return PasswordResult::Wrong;
         };
@@ -78,6 +79,7 @@ impl PasswordChecker {
         if known.is_some() && self.was_correct(name, hash, &password) {
             return PasswordResult::Correct;
         }
+
         let digest = hmac::sign(&self.key, &message(hash, &password));
         let hash = Arc::clone(hash);
         let compared = spawn_blocking(move || {
@@ -89,6 +91,7 @@ impl PasswordChecker {
         if !compared.await.unwrap_or(false) || known.is_none() {
             return PasswordResult::Wrong;
         }
+
         self.correct.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), digest);
         PasswordResult::Correct
     }

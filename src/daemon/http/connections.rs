@@ -135,6 +135,7 @@ impl ConnectionTable {
             *counts.entry(connection.client).or_insert(0) += 1;
         }
         let Some((client, count)) = counts.into_iter().max_by_key(|(_, count)| *count) else { return };
+
         let mut candidates: Vec<_> = self.connections.iter().map(|it| (it.requests.phase(), it)).collect();
         if count >= MANY_CONNECTIONS {
             candidates.retain(|(_, connection)| connection.client == client);
@@ -143,6 +144,7 @@ impl ConnectionTable {
             candidates.retain(|((phase, _), _)| *phase != Phase::Busy);
             candidates.sort_by_key(|(phase_and_since, _)| *phase_and_since);
         }
+
         // Several at once, because such a client may connect again and again, and others wait meanwhile.
         for (_, connection) in candidates.iter().take((count / MANY_CONNECTIONS).max(1)) {
             tracing::debug!(client = %connection.client, "connection limit reached, closing an HTTP connection");
@@ -175,6 +177,7 @@ impl ConnectionTable {
                 _ => connection.requests.finish.notify_one(),
             }
         }
+
         let all = async { while self.tasks.join_next().await.is_some() {} };
         if timeout(self.limits.shutdown_timeout, all).await.is_err() {
             tracing::warn!(

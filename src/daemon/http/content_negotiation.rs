@@ -48,6 +48,7 @@ impl<'a> Range<'a> {
         let mut parts = split(item, ';');
         let name = parts.next().filter(|name| !name.is_empty())?;
         let mut range = Self { name, version: None, quality: 1.0 };
+
         for (key, value) in parts.filter_map(|part| part.split_once('=')) {
             let key = key.trim_end();
             let value = value.trim_start();

@@ -70,8 +70,10 @@ impl GzipWriter {
         let stream = self.0.get_mut();
         let start = stream.output.len();
         let before = std::mem::take(&mut stream.checksum);
+
         write(self).map_err(io::Error::other)?;
         self.0.flush()?;
+
         let Stream { output, checksum, .. } = self.0.get_mut();
         let crc_operator = crc32_combine_gen(checksum.length);
         let part = CompressedPart { bytes: output[start..].into(), checksum: *checksum, crc_operator };
@@ -133,6 +135,7 @@ impl Stream {
             let read_before = self.compressor.total_in();
             let status = self.compressor.compress_vec(text, &mut self.output, flush)?;
             text = &text[(self.compressor.total_in() - read_before) as usize..];
+
             let is_complete = match flush {
                 FlushCompress::Finish => status == Status::StreamEnd,
                 _ => text.is_empty() && self.output.len() < self.output.capacity(),

@@ -128,6 +128,7 @@ impl MetricsCache {
             let old_bytes = old_body.bytes.len();
             // The new body can take its memory.
             drop(old_body);
+
             let make = move || {
                 let body = match gzip {
                     true => source.write_gzip(set, format, old_bytes, &mut unchanged)?,
@@ -150,6 +151,7 @@ pub(super) async fn metrics(
         Ok(set) => set,
         Err(message) => return bad_request(message),
     };
+
     let clusters = app.clusters.load_full();
     let mut names = query.iter().filter(|(key, _)| key == "cluster").map(|(_, value)| value);
     let cluster = match (names.next(), names.next()) {
@@ -160,6 +162,7 @@ pub(super) async fn metrics(
         },
         _ => return bad_request("?cluster= may be given once\n".into()),
     };
+
     let results = match cluster {
         Some(cluster) => cluster.result().into_iter().collect(),
         None => clusters.iter().filter_map(ServedCluster::result).collect(),
@@ -170,6 +173,7 @@ pub(super) async fn metrics(
         cluster: cluster.map(|cluster| Arc::clone(&cluster.name)),
         now: rce_polling::system_clock::read_clocks(),
     };
+
     let cache = cluster.map_or(&app.metrics, |cluster| &*cluster.metrics);
     let format = metrics_format(&headers);
     let body = cache.body_of_set(set, source, format, accepts_gzip(&headers), Instant::now()).await;

@@ -123,6 +123,7 @@ async fn send_shared(
         now: system_clock::read_clocks(),
         gzip: accepts_gzip(headers),
     };
+
     shared
         .get(wanted, move || make(&clusters))
         .await
@@ -177,6 +178,7 @@ pub(super) async fn incident(
     let Some(incident) = incidents.find(|incident| incident.id.to_string() == id).cloned() else {
         return (StatusCode::NOT_FOUND, "404: this cluster has no incident with this id\n").into_response();
     };
+
     if is_markdown {
         let render = move || status::render_incident_markdown(&cluster.polled(), &incident);
         return send(&headers, MARKDOWN, 0, render).await;
@@ -194,12 +196,14 @@ pub(super) async fn runbook(
     if check.is_none() && code != "procedures" {
         return not_found("check");
     }
+
     let markdown = check.map_or_else(write_procedures, |check| {
         status::write_runbook_for_clusters(
             check,
             &Vec::from_iter(all_results(&app).iter().map(LatestResult::polled)),
         )
     });
+
     if prefers_html(&headers) {
         let title = check.map_or("Procedures", |check| check.code);
         return page(&headers, 0, move || status::render_runbook_page(title, &markdown)).await;
@@ -269,6 +273,7 @@ pub(super) async fn ok_to_stop(
     if names == NodeNames::default() {
         return bad_request("no node: wanted ?node=HOST:PORT or ?zone=NAME, also several times");
     }
+
     let answer = match ok_to_stop::answer(cluster.result.as_deref(), &names, cluster.now.monotonic) {
         Ok(answer) => answer,
         Err(unknown) => {
@@ -276,6 +281,7 @@ pub(super) async fn ok_to_stop(
             return (StatusCode::NOT_FOUND, text).into_response();
         }
     };
+
     let status = match answer.verdict() {
         Answer::Yes => StatusCode::OK,
         Answer::No => StatusCode::CONFLICT,

@@ -80,9 +80,11 @@ async fn middleware(
         }
         Admission::Refused(response) => response,
     };
+
     // The route instead of the path: clients must not be able to create series.
     let handler = route.as_ref().map_or("other", MatchedPath::as_str);
     app.exporter.count_request(handler, response.status().as_u16());
+
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -103,6 +105,7 @@ async fn healthy(State(app): State<Arc<AppState>>) -> (StatusCode, String) {
     if !stalled.is_empty() {
         return (StatusCode::SERVICE_UNAVAILABLE, text);
     }
+
     for (cluster, pause) in health::restarting_loops(&clusters, now) {
         let pause = format!("{:.1} s", pause.as_secs_f64());
         text +=
@@ -124,11 +127,13 @@ async fn reload(State(app): State<Arc<AppState>>) -> (StatusCode, String) {
     let Some(reload) = &app.reload else {
         return (StatusCode::FORBIDDEN, "reloading over HTTP needs --web.enable-lifecycle\n".into());
     };
+
     let (sender, result) = oneshot::channel();
     // If the exporter is stopping, the sender is dropped, and so there is no result.
     if let Err(mpsc::error::TrySendError::Full(_)) = reload.try_send(sender) {
         return (StatusCode::SERVICE_UNAVAILABLE, "a reload is under way\n".into());
     }
+
     match timeout(RELOAD_TIMEOUT, result).await {
         Ok(Ok(Ok(settings))) if settings.is_empty() => (StatusCode::OK, "reloaded\n".into()),
         Ok(Ok(Ok(settings))) => {
@@ -156,6 +161,7 @@ async fn service_discovery(
         Some(_) => return Err((StatusCode::BAD_REQUEST, "the Host header is not host:port\n")),
         None => addresses.server.ok_or((StatusCode::BAD_REQUEST, "Host is missing\n"))?.to_string(),
     };
+
     let mut targets = Vec::new();
     for cluster in app.clusters.load().iter() {
         let mut labels = json!({ "__param_cluster": &*cluster.name, "redis_cluster": &*cluster.name });

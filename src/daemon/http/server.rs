@@ -65,6 +65,7 @@ pub async fn serve(
     let mut shutdown = pin!(shutdown);
     // At the connection limit, one client waits here until another connection is closed, all others in the kernel.
     let mut waiting: Option<(TcpStream, SocketAddr)> = None;
+
     loop {
         if !connections.is_full()
             && let Some((stream, client)) = waiting.take()
@@ -78,6 +79,7 @@ pub async fn serve(
                 }
             });
         }
+
         tokio::select! {
             () = &mut shutdown => break,
             Some(next) = accepted.next(), if waiting.is_none() => match next {
@@ -89,6 +91,7 @@ pub async fn serve(
             _ = check.tick() => connections.close_timed_out(),
         }
     }
+
     drop(accepted);
     connections.shut_down().await;
 }
@@ -133,6 +136,7 @@ async fn serve_client(
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "cannot set TCP_NODELAY");
     }
+
     // A client that sends nothing gets no buffers, and its task stays small.
     stream.peek(&mut [0]).await?;
     Box::pin(serve_requests(stream, client, app, router, requests)).await
@@ -178,6 +182,7 @@ async fn serve_requests(
                 }))
             }
         });
+
     let builder = http_builder(is_http2);
     let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
     tokio::select! {

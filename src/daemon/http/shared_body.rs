@@ -48,6 +48,7 @@ impl SharedBody {
         if nodes <= MANY_NODES {
             return Body::new(make(), gzip).map_err(|_| BodyError);
         }
+
         let mut last = Arc::clone(&self.0[usize::from(gzip)]).lock_owned().await;
         last.take_if(|it| {
             it.polls != polls
@@ -57,6 +58,7 @@ impl SharedBody {
         if let Some(made) = &*last {
             return Ok(made.body.clone());
         }
+
         // The thread has the lock, so its work is kept if this client gives up.
         let work = move || {
             let body = Body::new(make(), gzip).map_err(|_| BodyError)?;

@@ -30,6 +30,7 @@ impl UnchangedMetrics {
         for (row, last) in self.0.iter_mut().enumerate() {
             let before = last.take();
             let Some(hash) = scrape.hash_samples(row) else { continue };
+
             let encode = |body: &mut GzipWriter| scrape.encode_row(row, format, body);
             let text = match before {
                 Some(before) if before.hash != hash => {

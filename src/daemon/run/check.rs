@@ -48,6 +48,7 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
         pollers.push(poller);
         first_polls.push((first.view.polled_at, choose_count_timeout(&first)));
     }
+
     let key_counts = join_all(
         pollers.iter_mut().zip(&first_polls).map(|(poller, (_, limit))| poller.count_all_keys(*limit)),
     );
@@ -56,6 +57,7 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
     for poller in &mut pollers {
         results.push(poller.poll_and_name_clients().await);
     }
+
     let watches = itertools::izip!(&mut pollers, results, first_polls);
     let mut results = join_all(watches.map(async |(poller, result, (first, _))| {
         let notes = result.notes.clone();
@@ -63,6 +65,7 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
         PollResult { notes, ..watch_open_slots(poller, result, first).await }
     }))
     .await;
+
     for PollResult { cluster, view, .. } in &mut results {
         if view.has_pods() && view.members.iter().any(|node| !node.is_up() && view.pod_of(node).is_none()) {
             Arc::make_mut(view).add_known_names(&fetch_names(&config.web, cluster).await);
@@ -88,6 +91,7 @@ async fn poll_first(
 ) -> (Poller, PollResult) {
     let mut poller = create_poller(config, cluster, History::default(), context);
     let result = poller.poll().await;
+
     if !result.view.has_reply()
         && let Some(state) =
             config.storage_path.as_ref().and_then(|path| StateFile::new(path, &cluster.name).peek())
@@ -123,6 +127,7 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
     if nodes.is_empty() || !result.check_results.iter().any(|it| it.check.is(&ORPHANED_KEYS)) {
         return result;
     }
+
     nodes.iter().filter_map(|node| node.replies_at()).for_each(|node| poller.request_key_count(node));
     tokio::join!(poller.count_all_keys(choose_count_timeout(&result)), tokio::time::sleep(result.interval));
     poller.poll().await
@@ -149,6 +154,7 @@ async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: Mo
                 "{cluster}: a slot is open. Waiting up to {MIGRATION_WATCH_SECONDS} s for its keys to move."
             ));
         }
+
         let left = MIGRATION_WATCH_SECONDS + 0.1 - result.view.polled_at.seconds_since(first);
         tokio::time::sleep(result.interval.min(Duration::from_secs_f64(left.max(0.0)))).await;
         result = poller.poll().await;

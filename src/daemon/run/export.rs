@@ -55,6 +55,7 @@ pub fn export(
     let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
     let scrape = options.scrape.unwrap_or_default();
     let grafana = options.grafana_url.as_deref();
+
     let mut texts = vec![
         ("config.example.yaml", config::EXAMPLE.to_owned()),
         ("acl.txt", render_acl()),
@@ -81,6 +82,7 @@ pub fn export(
         };
         texts.push((name, text));
     }
+
     let mut tasks = Vec::new();
     let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
     if !is_example || !directory.join(CONFIG).exists() {
@@ -88,6 +90,7 @@ pub fn export(
         (settings, tasks) = config::render_annotated(&keep_listen_address(sources, config, &earlier))?;
         texts.push((CONFIG, settings));
     }
+
     if config.web.config_file.is_some() {
         let jobs = if scrape == Scrape::Split { "both jobs" } else { "the job" };
         tasks.push(format!("add TLS and password of the web configuration to {jobs} in {PROMETHEUS}"));
@@ -98,6 +101,7 @@ pub fn export(
     if !receivers.choices.is_empty() {
         tasks.extend(report::list_receiver_tasks(receivers, &secrets));
     }
+
     let test_page = report::format_test_page(receivers, target, grafana);
     let files =
         texts.into_iter().map(|(name, text)| ExportedFile { name, text, may_replace: name != CONFIG });
@@ -129,6 +133,7 @@ fn render_acl() -> String {
          # Then {}.\n",
         CommandId::ConfigGet.definition().if_denied
     );
+
     for (servers, since) in ACL_SERVERS {
         let with = acl_line(since);
         let without = acl_line_without_settings(since);
@@ -167,6 +172,7 @@ fn add_labels(rules: &str, Options { labels, node_labels, .. }: &Options) -> Str
             text += &format!("{line}\n");
             continue;
         };
+
         for name in node_labels {
             query = format!(r#"label_replace({query}, "{name}", "$1", "instance", "(.+)")"#);
         }

@@ -48,6 +48,7 @@ pub enum Unhealthy {
 pub async fn check_health(web: &Web) -> Result<(), Unhealthy> {
     let Some(address) = web.listen.first().map(|address| connect_address(*address)) else { return Ok(()) };
     let response = timeout(TIMEOUT, send_request(address, web.config_file.is_none())).await;
+
     let answer = match response.map_err(|_| Unhealthy::Timeout(address))? {
         Ok(None) => return Ok(()),
         Ok(Some(response))

@@ -86,12 +86,14 @@ async fn send(base: &Url, path: &str, accept: &str) -> Result<Response<String>, 
     let host = base.host_str().ok_or_else(|| RequestError::from_message("the URL has no host"))?;
     let port =
         base.port_or_known_default().ok_or_else(|| RequestError::from_message("the URL has no port"))?;
+
     let prefix = base.path().trim_end_matches('/');
     let mut request =
         Request::get(format!("{prefix}{path}")).header(HOST, format!("{host}:{port}")).header(ACCEPT, accept);
     if let Some(credentials) = encode_credentials(base) {
         request = request.header(AUTHORIZATION, credentials);
     }
+
     let address = host.trim_start_matches('[').trim_end_matches(']');
     let stream = TcpStream::connect((address, port)).await.map_err(RequestError::Connection)?;
     match base.scheme() {
@@ -124,12 +126,14 @@ pub(super) async fn exchange(
     let request = request.map_err(|error| RequestError::from_cause(&error))?;
     let handshake = http1::handshake(TokioIo::new(stream)).await;
     let (sender, mut connection) = handshake.map_err(|error| RequestError::from_cause(&error))?;
+
     let mut response = pin!(maybe_done(read_response(sender, request, max_body_bytes)));
     // The response reports the errors of the connection, too.
     select(&mut response, &mut connection).await;
     // This ends the connection, so that the response cannot wait for it.
     let unparsed = connection.into_parts().read_buf;
     (&mut response).await;
+
     let response = response.take_output().unwrap_or(Ok(None));
     response?.ok_or_else(|| RequestError::NotHttp(String::from_utf8_lossy(&unparsed).into_owned()))
 }

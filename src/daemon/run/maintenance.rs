@@ -63,6 +63,7 @@ pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, M
             Arc::make_mut(&mut result.view).add_known_names(&known);
         }
     }
+
     let answers = answer_for_clusters(&results, &names)?;
     let texts = answers.iter().map(|(result, answer)| match command.format {
         ReportFormat::Text => stop_answer::render_text_with_names(&result.cluster, answer, &result.view),
@@ -89,6 +90,7 @@ fn answer_for_clusters<'a>(
     if answers.is_empty() && !unknown.is_empty() {
         return Err(MaintenanceError::UnknownNodes(unknown.join(", ")));
     }
+
     for result in results {
         let members = select_nodes(&result.view, names).members;
         if !members.is_empty() {
@@ -126,6 +128,7 @@ pub async fn ask_exporter(
         Some(name) => vec![name.to_owned()],
         None => cluster_names(exporter).await?,
     };
+
     let names = command.nodes.iter().map(|node| ("node", node));
     let names = names.chain(command.zones.iter().map(|zone| ("zone", zone)));
     let query: Vec<String> = names.map(|(key, value)| format!("{key}={}", encode(value))).collect();
@@ -133,6 +136,7 @@ pub async fn ask_exporter(
         ReportFormat::Text => "text/plain",
         ReportFormat::Json => "application/json",
     };
+
     let mut texts = Vec::new();
     let mut verdicts = Vec::new();
     let mut unknown = Vec::new();
@@ -151,6 +155,7 @@ pub async fn ask_exporter(
         });
         texts.push(body);
     }
+
     if texts.is_empty() {
         return Err(MaintenanceError::UnknownNodes(unknown.join("; ")));
     }
@@ -191,6 +196,7 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
     if matches!(command.format, ReportFormat::Json) {
         missing.iter().for_each(|why| output::print_error(&format!("no plan: {why}")));
     }
+
     let started: Vec<_> = results.iter().map(processes).collect();
     let mut printed = String::new();
     loop {
@@ -206,12 +212,14 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
         {
             return Ok(Output { text, verdict });
         }
+
         if text != printed {
             match output::print(&text, 0, exit_code::UNKNOWN) {
                 0 => printed = text,
                 code => return Err(MaintenanceError::Output(code)),
             }
         }
+
         tokio::time::sleep(config.poll.interval).await;
         results = poll_all(&mut pollers).await;
     }
@@ -266,6 +274,7 @@ fn plan_remaining(
     if let Some(version) = &command.below_version {
         return restart_plan::plan_restart_below(result, &chosen, version);
     }
+
     chosen.retain(|index| {
         let member = &result.view.members[*index];
         let process = run_id(member);

@@ -28,6 +28,7 @@ pub fn are_captures(paths: &[PathBuf]) -> anyhow::Result<bool> {
         let is_empty = list_files(path, MAX_DEPTH, &|_| true).is_ok_and(|all| all.is_empty());
         captures += usize::from(is_empty || !files.is_empty());
     }
+
     if let Some(absent) = paths.iter().find(|path| !is_standard_input(path) && !path.exists()) {
         absent.metadata().with_context(|| absent.display().to_string())?;
     }
@@ -51,6 +52,7 @@ pub fn check_pastes(settings: &AnalysisSettings, paths: &[PathBuf]) -> anyhow::R
             _ => files.add(path, read_file(path, MAX_BYTES))?,
         }
     }
+
     let names = paths.iter().map(|path| describe(path)).collect::<Vec<_>>().join(", ");
     let mut paste = judge_texts(settings, files.texts).context(names)?;
     paste.limits.extend(files.remarks.iter().map(|remark| replace_control_characters(remark).into_owned()));
@@ -79,6 +81,7 @@ impl Files {
     fn add_folder(&mut self, folder: &Path) -> anyhow::Result<()> {
         let files = list_files(folder, MAX_DEPTH, &may_have_replies).with_context(|| describe(folder))?;
         ensure!(files.len() <= MAX_NODES, "{}: more than {MAX_NODES} files", describe(folder));
+
         for file in files {
             let why = match read_file(&file, MAX_BYTES).map(convert_to_utf8) {
                 _ if is_copy(&file) => "it is a copy of the file next to it",
@@ -142,6 +145,7 @@ fn list_files(folder: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) ->
     }
     paths.retain(|path| !path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")));
     paths.sort();
+
     let mut files = Vec::new();
     for path in paths {
         if path.is_file() && is_wanted(&path) {

@@ -64,9 +64,11 @@ impl PollLoops {
         if !has_same_storage {
             self.storage = config.storage_path.as_deref().map(Storage::start);
         }
+
         // First, so that no cluster that is polled already waits for the disk.
         let former_names = self.find_former_names(config);
         let mut restored = self.restore_new_clusters(config, &former_names).await;
+
         let (unchanged, old) = std::mem::take(&mut self.running).into_iter().partition(|(_, running)| {
             has_same_storage
                 && running.supervisor.poll == config.poll
@@ -74,15 +76,18 @@ impl PollLoops {
         });
         self.running = unchanged;
         let mut stopped = self.stop_all(old).await;
+
         // All are taken out first, because two clusters may have swapped their names. The last result has the former name.
         let renamed =
             Vec::from_iter(former_names.into_iter().filter_map(|(name, former)| {
                 Some((name, (Publisher::default(), stopped.remove(&former)?.1)))
             }));
         stopped.extend(renamed);
+
         let names = config.clusters.iter().map(|cluster| Arc::clone(&cluster.name));
         self.exporter_metrics.set_clusters(names.clone());
         self.unreachable.lock().unwrap_or_else(PoisonError::into_inner).set_clusters(names);
+
         let first_polls = ConcurrencyLimit::new(FIRST_POLLS_AT_ONCE, config.poll.timeout);
         for cluster in &config.clusters {
             if !self.running.contains_key(&cluster.name) {
@@ -92,6 +97,7 @@ impl PollLoops {
                 self.running.insert(Arc::clone(&cluster.name), started);
             }
         }
+
         let clusters = config.clusters.iter().filter_map(|cluster| self.running.get(&cluster.name));
         clusters.map(|running| running.supervisor.published.clone()).collect()
     }
@@ -116,6 +122,7 @@ impl PollLoops {
                 None => begun.push(cluster),
             }
         }
+
         let mut names = BTreeMap::new();
         for cluster in begun {
             if let Some(index) = ended.iter().position(|old| cluster.has_any_seed(&old.seeds)) {
@@ -135,6 +142,7 @@ impl PollLoops {
         let new = config.clusters.iter().filter(|cluster| {
             !self.running.contains_key(&cluster.name) && !former_names.contains_key(&cluster.name)
         });
+
         let mut restored = BTreeMap::new();
         for (name, history) in storage.load(&Vec::from_iter(new), &config.clusters).await {
             restored.insert(name, (Publisher::default(), Start { history, is_restored: true }));
@@ -159,6 +167,7 @@ impl PollLoops {
         };
         let saver =
             self.storage.as_ref().map(|storage| storage.new_saver(cluster, Arc::clone(&context.counters)));
+
         let cluster = Arc::clone(cluster);
         let unreachable = Arc::clone(&self.unreachable);
         let supervisor = Supervisor { cluster, poll, context, publisher, published, unreachable };
@@ -171,6 +180,7 @@ impl PollLoops {
         for running in loops.values() {
             running.stop.send_replace(true);
         }
+
         let mut stopped = BTreeMap::new();
         for (name, running) in loops {
             match running.task.await {

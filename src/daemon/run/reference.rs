@@ -28,11 +28,13 @@ pub fn describe_checks(reference: &str, sources: &Sources) -> Result<String, Con
     if !sources.names_clusters() && !has_defaults {
         return Ok(reference.to_owned());
     }
+
     let mut sources = sources.clone().without_sharding();
     // The exporter may get its seeds as arguments.
     if !sources.has_clusters() {
         sources.seeds = vec![Export::EXAMPLE_SEED.to_owned()];
     }
+
     match config::load_selected(&sources) {
         Ok(config) => {
             let clusters =

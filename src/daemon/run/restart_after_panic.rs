@@ -76,6 +76,7 @@ impl Supervisor {
             };
             let polls = AssertUnwindSafe(poller.run_with_history(publish, wait_until_set(stop.clone())));
             let ended = polls.catch_unwind().await;
+
             let has_result = results.has_changed().unwrap_or(false);
             history = poller.into_history();
             let Err(panic) = ended else {
@@ -85,6 +86,7 @@ impl Supervisor {
                 }
                 return history;
             };
+
             (panics, all_panics) = (if has_result { 1 } else { panics + 1 }, all_panics + 1);
             is_restored &= started.elapsed() < STATE_SUSPECTED_FOR;
             if panics > 1 || (is_restored && all_panics >= MAX_PANICS_WITH_STATE) {
@@ -92,12 +94,14 @@ impl Supervisor {
                 saver.iter_mut().filter(|_| is_restored).for_each(Saver::reject_file);
                 is_restored = false;
             }
+
             let pause = pause(panics, self.poll.interval);
             self.context.counters.panics.inc();
             self.published.poll_ended(Instant::now() + pause);
             let cluster = &*self.cluster.name;
             let panic = panic_message(&*panic);
             tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the poll loop panicked");
+
             tokio::select! {
                 () = wait_until_set(stop.clone()) => return history,
                 () = sleep(pause) => {}

@@ -53,11 +53,13 @@ pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, 
             silent.extend(explain_missing_cluster(&first.view).map(|why| (first, Err(why))));
             continue;
         }
+
         let (result, statistics) = measure(&mut poller, config.poll.interval).await;
         let plan = find_primary(&result.view, &names)
             .and_then(|id| plan_for_cluster(cluster, &result, statistics, Goal::Drain(id)));
         return Ok(print_plans(&[(result, plan)], command.format));
     }
+
     if !silent.is_empty() {
         return Ok(print_plans(&silent, command.format));
     }
@@ -95,6 +97,7 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
         Ok(statistics) => statistics,
         Err(error) => return (first_poll, Err(error)),
     };
+
     let members = first_poll.view.members.iter();
     let mut owners = members.filter(|member| member.is_primary() && !member.slots.is_empty());
     let mut between = Vec::new();
@@ -109,6 +112,7 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
     } else {
         tokio::join!(poller.count_all_keys(KEY_COUNT_TIMEOUT), tokio::time::sleep(interval));
     }
+
     let last = poller.query_slot_statistics(&first_poll.view).await;
     (poller.poll().await, last.map(|last| SlotStatistics { first, last, between }))
 }
@@ -125,6 +129,7 @@ fn print_plans(plans: &[(PollResult, PlanResult)], format: ReportFormat) -> Outp
         }
     });
     let text = texts.collect::<Vec<_>>().join("\n");
+
     let verdict = match plans {
         _ if plans.iter().any(|(_, plan)| plan.is_err()) => Answer::CannotTell,
         _ if plans.iter().flat_map(|(_, plan)| plan).any(|plan| plan.obstacle.is_some()) => Answer::No,

@@ -51,6 +51,7 @@ impl WebServer {
             next.enable_lifecycle = self.settings.enable_lifecycle;
             unchanged.push("web.enable_lifecycle");
         }
+
         match next.listen.iter().map(|address| self.listen(*address)).collect() {
             Ok(listeners) => self.listeners = listeners,
             Err(error) => {
@@ -60,6 +61,7 @@ impl WebServer {
                 unchanged.push("web.listen_address");
             }
         }
+
         if next != self.settings {
             self.settings = next;
             self.serve();

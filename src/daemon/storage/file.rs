@@ -110,6 +110,7 @@ impl StateFile {
             self.set_aside(&error)?;
         }
         self.is_replaceable = true;
+
         let temporary = self.hidden_path("tmp");
         let path = self.path("json");
         let saved = match write_new(&temporary, state) {
@@ -147,9 +148,11 @@ impl StateFile {
         if self.lock.as_ref().is_some_and(|lock| is_same_file(lock, &path)) {
             return Ok(());
         }
+
         (self.lock, self.is_replaceable) = (None, false);
         let created = DirBuilder::new().recursive(true).mode(0o700).create(&self.directory);
         created.map_err(cannot("create the directory", &self.directory))?;
+
         // Without `read`, opening a pipe would block.
         let opened = File::options().read(true).append(true).create(true).mode(0o600).open(&path);
         let lock = opened.map_err(cannot("write", &path))?;
@@ -203,9 +206,11 @@ pub(super) fn read_bytes(path: &Path) -> Result<Option<(Vec<u8>, WallTime)>, Fil
     if metadata.len() > MAX_SIZE {
         return Err(FileError::TooLarge);
     }
+
     let mut bytes = Vec::with_capacity(metadata.len() as usize);
     let read = File::open(path).and_then(|file| file.take(MAX_SIZE).read_to_end(&mut bytes));
     read.map_err(cannot("read", path))?;
+
     let saved_at = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     let saved_at = WallTime(saved_at.unwrap_or_default().as_micros() as u64);
     Ok(Some((bytes, saved_at)))

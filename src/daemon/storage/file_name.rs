@@ -15,10 +15,12 @@ pub(super) fn to_file_stem(cluster: &str) -> String {
     if cluster.chars().all(is_simple) && cluster.starts_with(|c: char| c.is_ascii_alphanumeric()) {
         return cluster.to_owned();
     }
+
     let mut stem = String::new();
     for c in cluster.chars().take(MAX_READABLE) {
         stem.push(if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' });
     }
+
     stem.push('+');
     for byte in digest(&SHA256, cluster.as_bytes()).as_ref().iter().take(HASH_BYTES) {
         stem += &format!("{byte:02x}");

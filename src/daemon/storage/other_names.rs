@@ -43,6 +43,7 @@ impl KnownFiles {
             };
             let Ok(Some((bytes, _))) = read_bytes(&path) else { continue };
             let Some(identity) = StateIdentity::from_bytes(&bytes) else { continue };
+
             let with_seed = configured.iter().filter(|cluster| cluster.has_any_seed(&identity.seeds));
             let wanted_by = with_seed.map(|cluster| to_file_stem(&cluster.name)).collect();
             files.push(KnownFile { path, stem: stem.to_owned(), identity, wanted_by });

@@ -113,6 +113,7 @@ impl SaveSchedule {
     ) -> Action {
         let Some((saved_at, saved)) = &self.last else { return Action::Save };
         let age = now.duration_since(*saved_at);
+
         match outcome {
             Outcome::Running if now.duration_since(self.waiting_since) >= MAX_SAVE_TIME => {
                 self.waiting_since = now;

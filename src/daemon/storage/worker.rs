@@ -72,6 +72,7 @@ pub(super) fn start(directory: PathBuf) -> mpsc::Sender<Job> {
         known_files: KnownFiles::default(),
         loaded_ids: BTreeMap::new(),
     };
+
     let run = move || jobs.into_iter().for_each(|job| worker.run(job));
     if let Err(error) = thread::Builder::new().name("storage".to_owned()).spawn(run) {
         tracing::warn!(event = log_message::STATE_NOT_READ, %error, "cannot start the thread for state files");

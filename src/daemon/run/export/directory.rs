@@ -58,6 +58,7 @@ impl Record {
         ensure!(!directory.is_file(), "{} is a file, wanted a directory", directory.display());
         let path = directory.join(RECORD);
         let Some(bytes) = read_file(&path)? else { return Ok(Self::default()) };
+
         let found = serde_json::from_slice::<serde_json::Value>(&bytes).unwrap_or_default();
         if found["version"].as_u64().is_some_and(|version| version > VERSION.into()) {
             bail!(
@@ -88,6 +89,7 @@ impl Record {
         let mut record = Self { version: VERSION, options, hashes: self.hashes.clone() };
         let mut changes = Changes::default();
         let mut writes = Vec::new();
+
         for &ExportedFile { name, ref text, may_replace } in files {
             let path = directory.join(name);
             let hash = hash_content(text.as_bytes());
@@ -106,6 +108,7 @@ impl Record {
             }
             record.hashes.insert(name.to_owned(), hash);
         }
+
         let text = serde_json::to_string_pretty(&record)? + "\n";
         writes.push((directory.join(RECORD), &text));
         replace_all(&writes)?;

@@ -36,9 +36,11 @@ impl EarlierFiles {
         let target = self.find_target().or(configured.target).filter(|target| target != DEFAULT_TARGET);
         let interval = self.find_slow_interval().or(configured.slow_interval_seconds);
         let interval = interval.filter(|seconds| *seconds != Poll::default().slow_interval.as_secs());
+
         options.target = options.target.or(target);
         options.slow_interval_seconds = options.slow_interval_seconds.or(interval);
         options.scrape = options.scrape.or(self.find_scrape());
+
         if options.labels.is_empty() && options.node_labels.is_empty() {
             // Every rule has all labels.
             let rule = &self.migration["groups"][0]["rules"][0];

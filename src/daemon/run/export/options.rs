@@ -52,11 +52,13 @@ impl Options {
         options.scrape = command.scrape.or(options.scrape);
         options.exporter_url = command.exporter_url.clone().or(options.exporter_url);
         options.grafana_url = command.grafana_url.clone().or(options.grafana_url);
+
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));
             options.labels = command.label.iter().cloned().chain(job).collect();
             options.node_labels.clone_from(&command.node_label);
         }
+
         let given = command.receivers.clone();
         let known = options.receivers;
         options.receivers = Receivers {

@@ -57,6 +57,7 @@ pub(super) fn list_receiver_tasks(receivers: &Receivers, secrets: &Path) -> Vec<
             }
         }
     }
+
     tasks.sort();
     tasks.dedup();
     tasks
@@ -69,6 +70,7 @@ pub(super) fn format_test_page(receivers: &Receivers, target: &str, grafana: Opt
         return "To send alerts to Slack, PagerDuty, Opsgenie, Teams or by e-mail, run this again with --receiver.\n"
             .to_owned();
     };
+
     let mut alert = json!([{
         "labels": { "alertname": "RedisClusterTestPage", "redis_cluster": "test", "priority": priority.as_str() },
         "annotations": {
@@ -81,6 +83,7 @@ pub(super) fn format_test_page(receivers: &Receivers, target: &str, grafana: Opt
     if let Some(url) = grafana {
         alert[0]["annotations"]["dashboard_url"] = json!(format!("{url}/d/rediscluster-fleet"));
     }
+
     format!(
         "When Alertmanager runs, this sends a test page:\n  \
          curl -sS http://localhost:9093/api/v2/alerts -H 'Content-Type: application/json' -d '{alert}'\n"
