@@ -47,10 +47,12 @@ pub fn main() -> ExitCode {
             // `--help` and `--version` are errors for clap too.
             Err(error) => return print_usage(error),
         };
+
     // `check -` is short for `check --from -`.
     if let Some(Subcommand::Check(check)) = &mut cli.command {
         check.from.extend(check.seeds.seeds.extract_if(.., |seed| seed == "-").map(Into::into));
     }
+
     match &cli.command {
         Some(Subcommand::Metrics) => print_page(include_str!("../docs/reference/metrics.md")),
         Some(Subcommand::Checks) => {
@@ -81,6 +83,7 @@ fn run_in_runtime(cli: &Cli) -> ExitCode {
         }
         Err(error) => format!("cannot start the runtime: {error}"),
     };
+
     match cli.command {
         Some(Subcommand::Check(_) | Subcommand::OkToStop(_) | Subcommand::Plan(_)) => fail(error, UNKNOWN),
         _ => fail(error, FAILED),
@@ -99,6 +102,7 @@ async fn run_command(cli: &Cli) -> ExitCode {
         }
         _ => config::load(&sources),
     };
+
     if let Ok(config) = &config
         && let Some(message) = find_mistaken_command(&sources.seeds, config.poll.timeout).await
     {
@@ -110,6 +114,7 @@ async fn run_command(cli: &Cli) -> ExitCode {
             print_error(&format!("warning: {warning}"));
         }
     }
+
     match (&cli.command, config) {
         (Some(Subcommand::Check(check)), config) if !check.from.is_empty() => {
             check_recorded(check, &sources, config)
@@ -135,6 +140,7 @@ async fn run_command(cli: &Cli) -> ExitCode {
 async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: &Sources) -> ExitCode {
     let (subscriber, log) = log::subscriber(&config.log, io::stderr);
     log.adapt_to_journal();
+
     match command {
         Some(Subcommand::Config(ConfigCommand::Check)) => print(&format!("OK {}\n", summary(config))),
         Some(Subcommand::Check(check)) => {
@@ -236,6 +242,7 @@ fn check_recorded(
     };
     let setup = setup
         .unwrap_or_else(|| AnalysisSettings { cluster: "default".into(), ..AnalysisSettings::default() });
+
     let reported = pasted_files::are_captures(&check.from).and_then(|are_captures| match are_captures {
         true => Ok(report(&Vec::from_iter(run::check::check_captures(&setup, &check.from)?), check, &web)),
         false => Ok(report_paste(&pasted_files::check_pastes(&setup, &check.from)?, check, &web)),
