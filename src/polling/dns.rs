@@ -197,7 +197,9 @@ impl Resolver {
 
         let mut resolvers = Vec::new();
         for mut server in servers {
-            server.connections.iter_mut().for_each(|connection| connection.port = self.port);
+            for connection in &mut server.connections {
+                connection.port = self.port;
+            }
             let config = ResolverConfig::from_parts(domain.clone(), search.clone(), vec![server]);
             let builder = TokioResolver::builder_with_config(config, TokioRuntimeProvider::default());
             resolvers.push(builder.with_options(options.clone()).build()?);

@@ -291,7 +291,9 @@ impl Poller {
         self.schedule.follow_holds(holders.filter_map(|id| result.view.member(id)?.replies_at()));
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
 
-        result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
+        for error in &result.view.query_errors {
+            self.context.counters.count_error(error);
+        }
         change_log::log_changes(previous.as_deref(), &result);
         self.slot_move_log.log_changes(&result.cluster, &result.history.changes, result.view.polled_at);
         self.problem_log.log_changes(&result);
@@ -363,7 +365,8 @@ impl Poller {
 
         let complete = |node: &mut ClassifiedReplies| {
             if let Some(reason) = node.error_cause.and_then(find_hidden_lack_of_files) {
-                (node.replies.error, node.error_cause) = (Some(reason.error), Some(reason.cause));
+                node.replies.error = Some(reason.error);
+                node.error_cause = Some(reason.cause);
             }
             self.key_counter.add_to_replies(&mut node.replies);
         };

@@ -161,8 +161,10 @@ impl Schedule {
         self.sampled = None;
         if self.is_slow_poll() || now.plus(self.settings.interval / 2) >= self.next_sample {
             self.next_sample = now.plus(self.settings.slow_interval / SAMPLES_PER_SLOW_POLL);
-            let turn = self.poll as usize % self.nodes.len().max(1);
-            self.sampled = self.nodes.keys().nth(turn).filter(|_| !self.is_slow_poll()).cloned();
+            if !self.is_slow_poll() {
+                let turn = self.poll as usize % self.nodes.len().max(1);
+                self.sampled = self.nodes.keys().nth(turn).cloned();
+            }
         }
         self.is_slow_poll()
     }
@@ -174,9 +176,11 @@ impl Schedule {
     /// Makes the next poll a slow one if the settings of the sampled node have changed: those of the others may have, too.
     pub(crate) fn compare_sampled_settings(&mut self, previous: Option<&ClusterView>, view: &ClusterView) {
         let (Some(target), Some(previous)) = (&self.sampled, previous) else { return };
-        let [before, now] = [previous, view]
-            .map(|view| view.snapshots().find(|node| node.target == *target)?.settings.as_ref().ok());
-        if before.zip(now).is_some_and(|(before, now)| before != now) {
+        let Some(before) = previous.snapshots().find(|node| node.target == *target) else { return };
+        let Some(now) = view.snapshots().find(|node| node.target == *target) else { return };
+        if let (Ok(before), Ok(now)) = (&before.settings, &now.settings)
+            && before != now
+        {
             self.next_slow_poll = MonotonicTime::default();
         }
     }
@@ -297,7 +301,8 @@ impl Schedule {
     pub(crate) fn record_query(&mut self, snapshot: &NodeSnapshot) {
         let Some(node) = self.nodes.get_mut(&snapshot.target) else { return };
         node.table = TableDue::No;
-        if std::mem::take(&mut node.links) {
+        if node.links {
+            node.links = false;
             node.last_links_query = LastQuery { poll: self.poll, memory: snapshot.bus_links_memory() };
         }
     }

@@ -15,7 +15,9 @@ pub(super) fn merge_defaults(root: &mut Map<String, Value>, empty_tls: EmptyTls)
     if defaults.kind == ValueKind::Nil {
         defaults = Map::<String, Value>::new().into();
     }
-    if let (true, ValueKind::Table(defaults)) = (empty_tls.of_defaults, &mut defaults.kind) {
+    if empty_tls.of_defaults
+        && let ValueKind::Table(defaults) = &mut defaults.kind
+    {
         defaults.entry("tls".to_owned()).or_default();
     }
 

@@ -19,7 +19,10 @@ pub(super) fn locate_errors(
     let is_valid = report.errors.is_empty();
     let entries = if is_valid { report.warnings } else { report.errors };
 
-    let mut offsets = file.filter(|_| !entries.is_empty()).map(find_key_offsets).unwrap_or_default();
+    let mut offsets = match file {
+        Some(file) if !entries.is_empty() => find_key_offsets(file),
+        _ => BTreeMap::new(),
+    };
     // A cluster that is given outside the file replaces those of the file.
     if outside_file.keys().any(|key| key.starts_with("clusters[")) {
         offsets.retain(|key, _| !key.starts_with("clusters"));

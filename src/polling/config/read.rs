@@ -80,9 +80,9 @@ impl Directories<'_> {
             // Its keys are names of users.
             ValueKind::Table(_) if key == "basic_auth_users" => {}
             ValueKind::Table(table) => {
-                table
-                    .iter_mut()
-                    .for_each(|(key, value)| self.normalize(&join(path, key), key, value, report));
+                for (key, value) in table {
+                    self.normalize(&join(path, key), key, value, report);
+                }
             }
             _ => {}
         }

@@ -315,13 +315,13 @@ fn parse_flag(argument: &str) -> Result<(&'static Flag, Option<&str>), String> {
     let (name, value) = named.split_once('=').map_or((named, None), |(name, value)| (name, Some(value)));
 
     let first_word = name.split(' ').next().unwrap_or_default();
-    let flag = FLAGS.iter().find(|flag| flag.name == first_word);
-    if let Some(flag) = flag.filter(|_| first_word != name) {
+    let Some(flag) = FLAGS.iter().find(|flag| flag.name == first_word) else {
+        let suggestion = suggest(name, FLAGS.iter().map(|flag| flag.name));
+        return Err(format!("redis_exporter has no such flag: {suggestion}"));
+    };
+    if first_word != name {
         return Err(format!("found a flag and its value in one argument, wanted --{}=VALUE", flag.name));
     }
-    let flag = flag.ok_or_else(|| {
-        format!("redis_exporter has no such flag: {}", suggest(name, FLAGS.iter().map(|flag| flag.name)))
-    })?;
     Ok((flag, value))
 }
 

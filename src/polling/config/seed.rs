@@ -42,7 +42,8 @@ pub(super) fn resolve_lone_words(seeds: &mut [Seed], has_other_password: bool) {
         return;
     }
     for seed in seeds.iter_mut().filter(|seed| seed.has_lone_word) {
-        (seed.password, seed.has_lone_word) = (seed.username.take(), false);
+        seed.password = seed.username.take();
+        seed.has_lone_word = false;
     }
 }
 

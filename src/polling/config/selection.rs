@@ -13,10 +13,12 @@ use rce_cluster::model::units::quote_value;
 #[doc(hidden)]
 pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
     let mut whole_file = sources.clone().without_sharding();
-    let name = whole_file.flags.remove("--cluster.name");
-    let Some(name) = name.filter(|_| whole_file.find_file_of_clusters().is_some()) else {
+    let Some(name) = whole_file.flags.remove("--cluster.name") else {
         return load(sources);
     };
+    if whole_file.find_file_of_clusters().is_none() {
+        return load(sources);
+    }
 
     // The times in the file may fit together only with a flag of the daemon, which a printed command does not have.
     let mut config =

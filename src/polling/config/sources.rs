@@ -69,7 +69,10 @@ impl Sources {
     /// The absolute path of the configuration file, unless seeds replace its clusters.
     pub(super) fn find_file_of_clusters(&self) -> Option<PathBuf> {
         let is_replaced = self.given_keys().keys().any(|key| key.starts_with(CLUSTER));
-        self.config_file().filter(|_| !is_replaced).and_then(|file| std::path::absolute(file).ok())
+        if is_replaced {
+            return None;
+        }
+        std::path::absolute(self.config_file()?).ok()
     }
 
     /// The directory of systemd credentials, where relative names of files with secrets begin.
@@ -159,10 +162,10 @@ impl Sources {
         let mut merged = layers.build()?.cache.into_table()?;
         let mut root = merged.remove(ROOT).unwrap_or_else(|| Map::<String, Value>::new().into());
         // A name that is no path of keys stays outside.
-        merged.into_keys().for_each(|key| {
+        for key in merged.into_keys() {
             let key = key.strip_prefix(ROOT).and_then(|key| key.strip_prefix('.')).unwrap_or(&key);
             report.unknown_key("", key, "unknown key: wanted names of keys with __ between them");
-        });
+        }
 
         if let ValueKind::Table(root) = &mut root.kind {
             let [of_defaults, of_cluster] =

@@ -23,7 +23,8 @@ fn find_in_line(line: &str) -> Option<(usize, &'static str)> {
     let mut quote = None;
     let mut previous = ' ';
     for (offset, c) in line.char_indices() {
-        let begins_word = " \t[{,=".contains(std::mem::replace(&mut previous, c));
+        let begins_word = " \t[{,=".contains(previous);
+        previous = c;
         match c {
             _ if quote.is_some() => quote = quote.filter(|quote| *quote != c),
             '"' | '\'' if begins_word => quote = Some(c),

@@ -38,11 +38,14 @@ pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
 
     let value: Value = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
         let (line, column) = error.location().map_or((1, 1), |at| (at.line() as usize, at.column() as usize));
-        // It is only found in the next line.
+        // The parser notices a missing space only in the next line.
         let lines = line.saturating_sub(2)..line;
-        let missing_space =
-            matches!(error, Error::ExternalMessage { .. }).then(|| find_missing_space(text, lines, |_| true));
-        missing_space.flatten().unwrap_or_else(|| YamlError { line, column, message: describe(&error) })
+        if matches!(error, Error::ExternalMessage { .. })
+            && let Some(missing_space) = find_missing_space(text, lines, |_| true)
+        {
+            return missing_space;
+        }
+        YamlError { line, column, message: describe(&error) }
     })?;
 
     // Text alone is no configuration: the caller says so.

@@ -12,7 +12,9 @@ use rce_cluster::model::log_message;
 /// Logs what has changed since the `previous` poll.
 pub(super) fn log_changes(previous: Option<&ClusterView>, result: &PollResult) {
     let cluster = &*result.cluster;
-    result.history.changes.iter().for_each(|event| log_event(cluster, event));
+    for event in &result.history.changes {
+        log_event(cluster, event);
+    }
 
     let previous_errors = previous.into_iter().flat_map(node_states);
     let failed: BTreeMap<_, _> = previous_errors.filter_map(|(node, error)| Some((node, error?))).collect();

@@ -175,7 +175,9 @@ fn hash_signs(node: Node<'_>, now: WallTime) -> u64 {
     for field in ["rejected_connections", "tcp_port", "tls_server_cert_serial"] {
         snapshot.text(field).hash(&mut hasher);
     }
-    snapshot.listeners().for_each(|listener| listener.hash(&mut hasher));
+    for listener in snapshot.listeners() {
+        listener.hash(&mut hasher);
+    }
     hasher.finish()
 }
 

@@ -171,7 +171,10 @@ impl KeyCounter {
         schedule.count_slots.clear();
         for member in &result.view.members {
             let slots = result.view.slots_to_count(&result.history.migrations, member, MAX_MIGRATING_SLOTS);
-            let Some(target) = member.target.as_ref().filter(|_| !slots.is_empty()) else { continue };
+            if slots.is_empty() {
+                continue;
+            }
+            let Some(target) = &member.target else { continue };
             let error = self.nodes.get(target).and_then(|node| node.error.as_ref());
             if error.is_none_or(|error| error.refusals.is_empty()) {
                 schedule.count_slots.insert(target.clone(), slots);

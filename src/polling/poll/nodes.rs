@@ -68,10 +68,14 @@ impl PolledNodes {
         let mut polled = Self { replies, snapshots };
 
         if kept == Kept::UsedValues {
-            polled.snapshots.iter_mut().filter_map(Arc::get_mut).for_each(NodeSnapshot::drop_command_texts);
+            for snapshot in polled.snapshots.iter_mut().filter_map(Arc::get_mut) {
+                snapshot.drop_command_texts();
+            }
         }
         if kept != Kept::Replies {
-            polled.replies.iter_mut().for_each(|node| node.replies.command_replies = Vec::new());
+            for node in &mut polled.replies {
+                node.replies.command_replies = Vec::new();
+            }
         }
         polled
     }
@@ -204,7 +208,9 @@ impl Nodes {
             }
         }
 
-        unresolved.iter_mut().for_each(complete);
+        for seed in &mut unresolved {
+            complete(seed);
+        }
         arrived.unparsed.append(&mut unresolved);
         arrived
     }
@@ -222,7 +228,9 @@ impl Nodes {
         if schedule.is_large_cluster {
             self.renew_tables(&mut polled, schedule, history).await;
         } else {
-            polled.snapshots.iter().for_each(|snapshot| schedule.record_query(snapshot));
+            for snapshot in &polled.snapshots {
+                schedule.record_query(snapshot);
+            }
         }
         polled
     }
@@ -247,8 +255,8 @@ impl Nodes {
         schedule: &mut Schedule,
         history: &mut History,
     ) {
-        let latest_start = Instant::now() + self.settings.timeout / 2;
         let half = self.settings.timeout / 2;
+        let latest_start = Instant::now() + half;
 
         schedule.choose_tables(&polled.snapshots, history.last_view.as_deref());
         let due = schedule.list_due_tables(&polled.snapshots);
@@ -309,13 +317,10 @@ impl Nodes {
 
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
                 // A table that was known to be outdated shows nothing about those that were read since.
-                if !history
-                    .last_view
-                    .as_ref()
-                    .and_then(|view| view.member(now.myself))
-                    .is_some_and(Member::has_outdated_table)
-                {
-                    changes.add(then, now, history.last_view.as_deref());
+                let last_view = history.last_view.as_deref();
+                let member = last_view.and_then(|view| view.member(now.myself));
+                if !member.is_some_and(Member::has_outdated_table) {
+                    changes.add(then, now, last_view);
                 }
             }
 

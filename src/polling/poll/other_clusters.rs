@@ -42,7 +42,9 @@ impl OtherClusters {
         }
 
         index.remove(cluster);
-        ids.iter().for_each(|id| index.clusters.entry(*id).or_default().push(Arc::clone(cluster)));
+        for id in ids {
+            index.clusters.entry(*id).or_default().push(Arc::clone(cluster));
+        }
         index.ids.insert(Arc::clone(cluster), Arc::new(ids.clone()));
     }
 
@@ -130,7 +132,9 @@ mod tests {
 
     fn index(clusters: &[(&str, &str)]) -> OtherClusters {
         let index = OtherClusters::default();
-        clusters.iter().for_each(|(name, digits)| index.set_ids(&Arc::from(*name), &ids(digits)));
+        for (name, digits) in clusters {
+            index.set_ids(&Arc::from(*name), &ids(digits));
+        }
         index
     }
 

@@ -45,9 +45,8 @@ impl ProblemLog {
         let events = result.history.event_log.list_seen_at(now).into_iter().cloned().map(Message::Event);
         let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(Message::Alert);
         for message in events.chain(alerts).chain(self.find_ended_incidents(&result.incidents)) {
-            if let Some(message) =
-                message.find_topic().and_then(|topic| self.limit.admit(topic, message, now))
-            {
+            let Some(topic) = message.find_topic() else { continue };
+            if let Some(message) = self.limit.admit(topic, message, now) {
                 message.write(cluster, clock, None);
             }
         }
@@ -64,7 +63,9 @@ impl ProblemLog {
                 .any(|it| it.check == due.check && !it.is_due && it.place == AlertPlace::default()),
         };
         let mut changed = Vec::from_iter(self.due_alerts.extract_if(.., has_ended));
-        changed.iter_mut().for_each(|alert| alert.is_due = false);
+        for alert in &mut changed {
+            alert.is_due = false;
+        }
 
         for alert in alerts.iter().filter(|alert| alert.is_due) {
             if !self.due_alerts.iter().any(|known| is_same(known, alert)) {
@@ -235,8 +236,8 @@ fn describe_subject(subject: &Subject) -> String {
 fn log_alert(cluster: &str, alert: &Alert, suppressed: Option<u64>) {
     let check = alert.check;
     let priority = alert.severity.as_str();
-    let [shard, node] =
-        [&alert.place.shard, &alert.place.node].map(|name| Some(&**name).filter(|name| !name.is_empty()));
+    let shard = Some(&*alert.place.shard).filter(|name| !name.is_empty());
+    let node = Some(&*alert.place.node).filter(|name| !name.is_empty());
 
     if alert.is_due {
         tracing::warn!(

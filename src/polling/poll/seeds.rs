@@ -125,7 +125,9 @@ impl Seeds {
     fn resolve_names(&mut self) {
         self.mark_overdue();
         for (index, seed) in self.seeds.iter().enumerate() {
-            if let Some(name) = seed.seed.named_address().filter(|_| self.resolving.insert(index)) {
+            let Some(name) = seed.seed.named_address() else { continue };
+            let is_new = self.resolving.insert(index);
+            if is_new {
                 let resolver = Arc::clone(&self.resolver);
                 let name = name.clone();
                 self.tasks.spawn(async move { (index, resolver.resolve(&name).await) });

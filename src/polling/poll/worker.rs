@@ -52,7 +52,12 @@ fn choose_thread() -> &'static Sender<Job> {
 
 fn start_thread() -> Sender<Job> {
     let (sender, jobs) = channel::<Job>();
-    drop(Builder::new().name("analysis".into()).spawn(move || jobs.into_iter().for_each(|job| job())));
+    let run = move || {
+        for job in jobs {
+            job();
+        }
+    };
+    drop(Builder::new().name("analysis".into()).spawn(run));
     sender
 }
 

@@ -58,13 +58,12 @@ impl Connector {
     pub fn new(cluster: Arc<Cluster>, timeout: Duration, resolver: Arc<Resolver>) -> Self {
         let tls = cluster.tls.clone().map(|tls| TlsClient::new(tls, &cluster.seeds));
         let password_command = cluster.credentials.password_command.clone().map(PasswordCommand::new);
-        let max_backoff = Duration::MAX;
-        let counters = Arc::default();
+
         Self {
             cluster,
             timeout,
-            max_backoff,
-            counters,
+            max_backoff: Duration::MAX,
+            counters: Arc::default(),
             resolver,
             tls,
             fallback: TlsFallback::default(),
@@ -117,7 +116,7 @@ impl Connector {
     }
 
     fn current_tls(&self) -> Option<&TlsClient> {
-        self.tls.as_ref().filter(|_| !self.fallback.is_plain())
+        if self.fallback.is_plain() { None } else { self.tls.as_ref() }
     }
 
     /// Uses TLS again if a plain connection has failed with this cause because the server speaks TLS.

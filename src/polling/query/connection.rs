@@ -148,7 +148,10 @@ impl Connection {
                 b"+PONG\r\n" => self.ping = PingState::Ready,
                 [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
                 part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
-                _ => (self.ping, self.is_broken) = (PingState::Refused, true),
+                _ => {
+                    self.ping = PingState::Refused;
+                    self.is_broken = true;
+                }
             }
         }
         self.ping
@@ -160,10 +163,13 @@ impl Connection {
         request.reserve();
         match commands {
             Commands::Due(options, cluster) => self.add_due(&mut request, options, cluster),
-            Commands::Only(commands) => commands
-                .iter()
-                .filter(|id| !self.last_replies.is_denied(**id))
-                .for_each(|id| request.add(*id)),
+            Commands::Only(commands) => {
+                for &id in commands {
+                    if !self.last_replies.is_denied(id) {
+                        request.add(id);
+                    }
+                }
+            }
             Commands::KeyCount(slots) => {
                 request.add(CommandId::DbSize);
                 request.add_slot_keys(slots);

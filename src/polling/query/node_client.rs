@@ -198,9 +198,10 @@ impl NodeClient {
         let started = Instant::now();
         let deadline = Deadline::after(started, timeout);
         // Probes see a new certificate without giving up the old connection.
-        let certificate_seconds = match self.connector.has_probes() {
-            true => 0.0,
-            false => self.connector.cluster.limits.certificate_remaining_seconds,
+        let certificate_seconds = if self.connector.has_probes() {
+            0.0
+        } else {
+            self.connector.cluster.limits.certificate_remaining_seconds
         };
 
         let open = self.idle.lock().take_for_query(certificate_seconds);
@@ -246,7 +247,10 @@ impl NodeClient {
     ) -> QueryResult {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.log_in_and_send(logins.first(), commands, deadline).await;
-        let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+        if !is_login_refused(&first) {
+            return first;
+        }
+        let Some(other) = logins.get(1) else { return first };
 
         let second = self.log_in_and_send(Some(other), commands, deadline).await;
         if second.is_ok() {

@@ -51,7 +51,10 @@ impl Probe {
     async fn try_logins(&self, printed_password: Option<SecretString>) -> ProbeResult {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.connect(logins.first()).await;
-        let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+        if !is_login_refused(&first) {
+            return first;
+        }
+        let Some(other) = logins.get(1) else { return first };
 
         let second = self.connect(Some(other)).await;
         if second.is_ok() {
@@ -70,7 +73,8 @@ impl Probe {
         let duration = started.elapsed();
 
         let recording = std::mem::take(&mut *recording.lock().unwrap_or_else(PoisonError::into_inner));
-        let commands = recording.replies.len().min(1 + usize::from(login.is_some())) as u64;
+        let sent_commands = if login.is_some() { 2 } else { 1 };
+        let commands = recording.replies.len().min(sent_commands) as u64;
         self.connector.totals.count_denials(&self.target, &recording.replies);
         let mut result = check_replies(recording, has_reply, login.is_some());
         if let Err(reason) = &mut result {

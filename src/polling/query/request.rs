@@ -99,7 +99,8 @@ impl Request {
 
     /// Adds CLUSTER SLOT-STATS of the slots from `first` to `last`.
     pub(super) fn add_slot_statistics(&mut self, first: u16, last: u16) {
-        let [first, last] = [first, last].map(|slot| slot.to_string());
+        let first = first.to_string();
+        let last = last.to_string();
         let words = ["CLUSTER", "SLOT-STATS", "SLOTSRANGE", &first, &last];
         self.push(&command(&words), ExpectedReply::Command(CommandId::SlotStats));
     }
@@ -183,7 +184,11 @@ fn merge_settings(replies: Vec<Reply>) -> Reply {
             other => error = Some(other),
         }
     }
-    error.filter(|_| settings.is_empty()).unwrap_or(Reply::Array(settings))
+
+    match error {
+        Some(error) if settings.is_empty() => error,
+        _ => Reply::Array(settings),
+    }
 }
 
 fn check_reply(id: CommandId, reply: &Reply) -> Result<(), ClassifiedError> {

@@ -31,7 +31,9 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
         }
 
         if let Some(tls) = &cluster.tls {
-            warnings.extend(tls.is_ambiguous.then(|| ("tls".to_owned(), tls_key::AMBIGUOUS.to_owned())));
+            if tls.is_ambiguous {
+                warnings.push(("tls".to_owned(), tls_key::AMBIGUOUS.to_owned()));
+            }
             let files = [&tls.ca_file, &tls.cert_file, &tls.key_file];
             if !files.into_iter().flatten().any(|path| is_stream(path)) {
                 warnings.extend_from_slice(by_files.entry(files).or_insert_with(|| check_tls_files(tls)));
@@ -52,7 +54,9 @@ fn is_stream(path: &Path) -> bool {
 fn find_mistyped_hosts(cluster: &Cluster) -> Vec<(String, String)> {
     let mut keys = Vec::new();
     for (n, seed) in cluster.seeds.iter().enumerate() {
-        keys.extend(seed.host().is_some_and(is_mistyped).then(|| format!("seeds[{n}]")));
+        if seed.host().is_some_and(is_mistyped) {
+            keys.push(format!("seeds[{n}]"));
+        }
     }
     for (from, to) in &cluster.address_map {
         if is_mistyped(&from.host) || matches!(to, Target::Tcp(to) if is_mistyped(&to.host)) {

@@ -94,7 +94,7 @@ impl Validator<'_> {
             .map_err(|error| self.section.invalid(name, format!("does not go with the certificate: {error}")))
             .ok()?;
         config.alpn_protocols =
-            self.http2.then_some(HTTP2).into_iter().chain([HTTP1]).map(<[u8]>::to_vec).collect();
+            if self.http2 { vec![HTTP2.to_vec(), HTTP1.to_vec()] } else { vec![HTTP1.to_vec()] };
         config.ignore_client_order = raw.prefer_server_cipher_suites.unwrap_or(true);
         Some(Arc::new(config))
     }

@@ -66,9 +66,10 @@ impl ServerCertVerifier for NodeVerifier {
         let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
         let schemes = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signature.scheme);
         let mut algorithms = schemes.flat_map(|(_, algorithms)| *algorithms);
-        match algorithms.any(|it| key.verify_signature(*it, message, signature.signature()).is_ok()) {
-            true => Ok(HandshakeSignatureValid::assertion()),
-            false => Err(CertificateError::BadSignature.into()),
+        if algorithms.any(|it| key.verify_signature(*it, message, signature.signature()).is_ok()) {
+            Ok(HandshakeSignatureValid::assertion())
+        } else {
+            Err(CertificateError::BadSignature.into())
         }
     }
 

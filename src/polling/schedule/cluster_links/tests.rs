@@ -100,7 +100,9 @@ impl Cluster {
     fn set_buffer_limit(&mut self, limit: u64) {
         let settings = Settings(vec![("cluster-link-sendbuf-limit".to_owned(), limit.to_string())]);
         let settings = Arc::new(settings);
-        self.nodes.iter_mut().for_each(|snapshot| snapshot.settings = Ok(Arc::clone(&settings)));
+        for snapshot in &mut self.nodes {
+            snapshot.settings = Ok(Arc::clone(&settings));
+        }
     }
 }
 
@@ -180,7 +182,9 @@ fn queries_node_with_every_poll_while_a_link_may_be_full() {
 #[test]
 fn queries_eight_changed_nodes_at_a_time() {
     let mut cluster = Cluster::with_nodes(40).with_known_links();
-    (0..40).for_each(|node| cluster.set_links_memory(node, BASELINE + MIN_MEMORY_CHANGE));
+    for node in 0..40 {
+        cluster.set_links_memory(node, BASELINE + MIN_MEMORY_CHANGE);
+    }
     let polls: Vec<Vec<usize>> = (0..5).map(|_| cluster.poll(false)).collect();
     assert!(polls.iter().all(|polled| polled.len() == MAX_CHANGED_PER_POLL));
     assert!(cluster.polls_by_node(&polls).iter().all(|queried_in| queried_in.len() == 1));
