@@ -116,7 +116,10 @@ where
         }
 
         let format = **self.format.load();
-        let [start, separator, end] = if format == LogFormat::Json { ["{", ",", "}"] } else { ["", " ", ""] };
+        let (start, separator, end) = match format {
+            LogFormat::Json => ("{", ",", "}"),
+            LogFormat::Logfmt => ("", " ", ""),
+        };
         for (index, (key, value)) in line.fields.iter().enumerate() {
             out.write_str(if index == 0 { start } else { separator })?;
             match format {

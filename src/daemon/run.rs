@@ -94,8 +94,10 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
             let result = running.reload(load_in_background(sources.clone()).await).await;
             systemd.show_reload_error(result.as_ref().err().map(String::as_str));
             systemd.notify_reloaded();
-            // The sender of the request may no longer be waiting for the result.
-            drop(reply.map(|reply| reply.send(result)));
+            if let Some(reply) = reply {
+                // The sender of the request may no longer be waiting for the result.
+                drop(reply.send(result));
+            }
         }
     };
 

@@ -66,5 +66,7 @@ fn find_flag_name(argument: &str) -> Option<&str> {
 
 fn list_flags(command: &Command, flags: &mut Vec<String>) {
     flags.extend(command.get_arguments().filter_map(|flag| flag.get_long().map(str::to_owned)));
-    command.get_subcommands().for_each(|below| list_flags(below, flags));
+    for subcommand in command.get_subcommands() {
+        list_flags(subcommand, flags);
+    }
 }

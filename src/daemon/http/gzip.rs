@@ -158,7 +158,8 @@ impl Write for Stream {
 
     /// Ends the output at a whole byte. Later output has no references to the text so far.
     fn flush(&mut self) -> io::Result<()> {
-        if std::mem::take(&mut self.has_history) {
+        if self.has_history {
+            self.has_history = false;
             self.compress(&[], FlushCompress::Full)?;
         }
         Ok(())

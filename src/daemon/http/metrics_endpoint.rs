@@ -130,9 +130,10 @@ impl MetricsCache {
             drop(old_body);
 
             let make = move || {
-                let body = match gzip {
-                    true => source.write_gzip(set, format, old_bytes, &mut unchanged)?,
-                    false => source.write_text(set, format, old_bytes)?,
+                let body = if gzip {
+                    source.write_gzip(set, format, old_bytes, &mut unchanged)?
+                } else {
+                    source.write_text(set, format, old_bytes)?
                 };
                 Ok(CachedBody { made: Some(now), contents, body, unchanged })
             };

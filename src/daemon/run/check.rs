@@ -128,7 +128,9 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
         return result;
     }
 
-    nodes.iter().filter_map(|node| node.replies_at()).for_each(|node| poller.request_key_count(node));
+    for target in nodes.iter().filter_map(|node| node.replies_at()) {
+        poller.request_key_count(target);
+    }
     tokio::join!(poller.count_all_keys(choose_count_timeout(&result)), tokio::time::sleep(result.interval));
     poller.poll().await
 }
@@ -148,7 +150,8 @@ fn shorten_limits(cluster: &Cluster) -> Cluster {
 async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: MonotonicTime) -> PollResult {
     let mut is_announced = false;
     while has_motionless_slot(&result, first) {
-        if !std::mem::replace(&mut is_announced, true) {
+        if !is_announced {
+            is_announced = true;
             let cluster = &result.cluster;
             print_error(&format!(
                 "{cluster}: a slot is open. Waiting up to {MIGRATION_WATCH_SECONDS} s for its keys to move."

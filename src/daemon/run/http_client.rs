@@ -110,8 +110,8 @@ async fn send(base: &Url, path: &str, accept: &str) -> Result<Response<String>, 
 
 /// The value of the header `Authorization` for the user name and password of a URL.
 fn encode_credentials(base: &Url) -> Option<String> {
-    let [user, password] = [base.username(), base.password().unwrap_or_default()]
-        .map(|text| percent_decode_str(text).decode_utf8_lossy());
+    let user = percent_decode_str(base.username()).decode_utf8_lossy();
+    let password = percent_decode_str(base.password().unwrap_or_default()).decode_utf8_lossy();
     let has_credentials = !user.is_empty() || !password.is_empty();
     has_credentials.then(|| format!("Basic {}", BASE64.encode(format!("{user}:{password}"))))
 }

@@ -194,7 +194,9 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
     }
     // A script keeps the JSON to itself.
     if matches!(command.format, ReportFormat::Json) {
-        missing.iter().for_each(|why| output::print_error(&format!("no plan: {why}")));
+        for why in &missing {
+            output::print_error(&format!("no plan: {why}"));
+        }
     }
 
     let started: Vec<_> = results.iter().map(processes).collect();

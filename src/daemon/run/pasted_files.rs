@@ -26,7 +26,9 @@ pub fn are_captures(paths: &[PathBuf]) -> anyhow::Result<bool> {
     for path in paths.iter().filter(|path| !is_standard_input(path) && path.is_dir()) {
         let files = list_files(path, MAX_DEPTH, &is_file_of_capture).unwrap_or_default();
         let is_empty = list_files(path, MAX_DEPTH, &|_| true).is_ok_and(|all| all.is_empty());
-        captures += usize::from(is_empty || !files.is_empty());
+        if is_empty || !files.is_empty() {
+            captures += 1;
+        }
     }
 
     if let Some(absent) = paths.iter().find(|path| !is_standard_input(path) && !path.exists()) {

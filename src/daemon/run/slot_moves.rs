@@ -50,7 +50,9 @@ pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, 
     for (cluster, mut poller) in config.clusters.iter().zip(create_pollers(config)) {
         let first = poller.poll().await;
         if select_nodes(&first.view, &names).members.is_empty() {
-            silent.extend(explain_missing_cluster(&first.view).map(|why| (first, Err(why))));
+            if let Some(why) = explain_missing_cluster(&first.view) {
+                silent.push((first, Err(why)));
+            }
             continue;
         }
 
@@ -130,10 +132,12 @@ fn print_plans(plans: &[(PollResult, PlanResult)], format: ReportFormat) -> Outp
     });
     let text = texts.collect::<Vec<_>>().join("\n");
 
-    let verdict = match plans {
-        _ if plans.iter().any(|(_, plan)| plan.is_err()) => Answer::CannotTell,
-        _ if plans.iter().flat_map(|(_, plan)| plan).any(|plan| plan.obstacle.is_some()) => Answer::No,
-        _ => Answer::Yes,
+    let verdict = if plans.iter().any(|(_, plan)| plan.is_err()) {
+        Answer::CannotTell
+    } else if plans.iter().flat_map(|(_, plan)| plan).any(|plan| plan.obstacle.is_some()) {
+        Answer::No
+    } else {
+        Answer::Yes
     };
     Output { text, verdict }
 }

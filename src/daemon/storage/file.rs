@@ -149,7 +149,8 @@ impl StateFile {
             return Ok(());
         }
 
-        (self.lock, self.is_replaceable) = (None, false);
+        self.lock = None;
+        self.is_replaceable = false;
         let created = DirBuilder::new().recursive(true).mode(0o700).create(&self.directory);
         created.map_err(cannot("create the directory", &self.directory))?;
 

@@ -263,7 +263,9 @@ mod tests {
     fn saves_large_clusters_less_often() {
         for (nodes, expected) in [(6, [0, 5, 10]), (100, [0, 5, 10]), (1000, [0, 30, 60])] {
             let seconds = saves(|_, history, _| {
-                (history.key_histories.len() as u16..nodes).for_each(|node| set_keys(history, node, 0));
+                for node in history.key_histories.len() as u16..nodes {
+                    set_keys(history, node, 0);
+                }
                 history.event_log = Arc::default();
             });
             assert_eq!(seconds[..3], expected, "{nodes} nodes");

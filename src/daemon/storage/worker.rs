@@ -73,7 +73,11 @@ pub(super) fn start(directory: PathBuf) -> mpsc::Sender<Job> {
         loaded_ids: BTreeMap::new(),
     };
 
-    let run = move || jobs.into_iter().for_each(|job| worker.run(job));
+    let run = move || {
+        for job in jobs {
+            worker.run(job);
+        }
+    };
     if let Err(error) = thread::Builder::new().name("storage".to_owned()).spawn(run) {
         tracing::warn!(event = log_message::STATE_NOT_READ, %error, "cannot start the thread for state files");
     }

@@ -170,6 +170,8 @@ impl TemporaryFiles {
 
 impl Drop for TemporaryFiles {
     fn drop(&mut self) {
-        self.0.iter().for_each(|(path, _)| drop(fs::remove_file(path)));
+        for (path, _) in &self.0 {
+            drop(fs::remove_file(path));
+        }
     }
 }

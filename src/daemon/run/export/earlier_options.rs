@@ -26,7 +26,7 @@ pub(super) struct EarlierFiles {
 impl EarlierFiles {
     pub(super) fn read(prometheus: &Path, migration: &Path, config: &Path) -> Self {
         let sources = Sources { file: Some(config.to_owned()), ..Sources::default() };
-        let config = config.is_file().then(|| config::load(&sources).ok()).flatten();
+        let config = if config.is_file() { config::load(&sources).ok() } else { None };
         Self { prometheus: read_yaml(prometheus), migration: read_yaml(migration), config }
     }
 

@@ -32,9 +32,12 @@ impl Options {
     pub(super) fn from_config(config: &Config) -> Self {
         let mut options = Self::default();
         if config.web.listen != Web::default().listen {
-            options.target = config.web.listen.first().map(|address| match address.ip().is_unspecified() {
-                true => format!("localhost:{}", address.port()),
-                false => address.to_string(),
+            options.target = config.web.listen.first().map(|address| {
+                if address.ip().is_unspecified() {
+                    format!("localhost:{}", address.port())
+                } else {
+                    address.to_string()
+                }
             });
         }
         if config.poll.slow_interval != Poll::default().slow_interval {
