@@ -243,9 +243,14 @@ fn check_recorded(
     let setup = setup
         .unwrap_or_else(|| AnalysisSettings { cluster: "default".into(), ..AnalysisSettings::default() });
 
-    let reported = pasted_files::are_captures(&check.from).and_then(|are_captures| match are_captures {
-        true => Ok(report(&Vec::from_iter(run::check::check_captures(&setup, &check.from)?), check, &web)),
-        false => Ok(report_paste(&pasted_files::check_pastes(&setup, &check.from)?, check, &web)),
+    let reported = pasted_files::are_captures(&check.from).and_then(|are_captures| {
+        if are_captures {
+            let result = run::check::check_captures(&setup, &check.from)?;
+            Ok(report(result.as_slice(), check, &web))
+        } else {
+            let result = pasted_files::check_pastes(&setup, &check.from)?;
+            Ok(report_paste(&result, check, &web))
+        }
     });
     reported.unwrap_or_else(|error| fail(format!("{error:#}"), INVALID))
 }
