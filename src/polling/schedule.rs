@@ -56,10 +56,17 @@ impl QueryOptions<'_> {
     /// Whether a command is sent now. `last` is the node's last reply to it on this connection.
     pub fn is_due(&self, id: CommandId, last: Option<&Reply>, cluster: &Cluster) -> bool {
         let row = id.definition();
+        if !self.tables && CommandId::GROWING_REPLIES.contains(&id) {
+            return false;
+        }
+        if row.need == Need::Required {
+            return true;
+        }
+        if self.unsupported.contains(&id) {
+            return false;
+        }
+
         let is_scheduled = match row.frequency {
-            _ if !self.tables && CommandId::GROWING_REPLIES.contains(&id) => return false,
-            _ if row.need == Need::Required => return true,
-            _ if self.unsupported.contains(&id) => return false,
             Frequency::EveryPoll => true,
             Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
             Frequency::OptIn if is_enabled(id, cluster) => self.slow,
@@ -71,7 +78,7 @@ impl QueryOptions<'_> {
             None => true,
             Some(Reply::Error { code, text }) if QueryError::is_unsupported_reply(code, text) => false,
             Some(Reply::Error { code, text }) => match QueryError::from_error_reply(code, text) {
-                // The connection forgets it after `RETRY_AFTER_REFUSAL`.
+                // The connection forgets a denial after `RETRY_AFTER_REFUSAL`.
                 QueryError::Denied(_) => false,
                 QueryError::Loading(_) | QueryError::Busy(_) => true,
                 _ => is_scheduled && id != CommandId::AclUsers,

@@ -50,16 +50,7 @@ impl Directories<'_> {
                 value.kind = ValueKind::Nil;
             }
             ValueKind::String(text) if key.ends_with("_file") && !text.is_empty() => {
-                let ordinary = if is_from_file { self.file.join(&text) } else { PathBuf::from(&text) };
-                let credential = match &self.credentials {
-                    Some(directory) if matches!(key, "username_file" | "password_file") => {
-                        Some(directory.join(&text))
-                    }
-                    _ if ordinary.exists() => None,
-                    Some(directory) => Some(directory.join(&text)).filter(|file| file.exists()),
-                    None => find_source_of_credential(text, self.file),
-                };
-                *text = credential.unwrap_or(ordinary).display().to_string();
+                *text = self.locate_file(key, text, is_from_file).display().to_string();
             }
             ValueKind::String(text) if path == "storage.path" && !can_be_path(text) => {
                 report.unreadable(path.to_owned(), "found a URL or control characters, wanted a directory");
@@ -77,7 +68,7 @@ impl Directories<'_> {
                     self.normalize(&path, "", item, report);
                 }
             }
-            // Its keys are names of users.
+            // The keys of this table are names of users, and not settings.
             ValueKind::Table(_) if key == "basic_auth_users" => {}
             ValueKind::Table(table) => {
                 for (key, value) in table {
@@ -86,6 +77,27 @@ impl Directories<'_> {
             }
             _ => {}
         }
+    }
+
+    /// The path of the file that a key such as `ca_file` names. A user name or password is taken from systemd's directory of
+    /// credentials if there is one. Any other file is looked for among the credentials only if its ordinary path does not exist.
+    fn locate_file(&self, key: &str, name: &str, is_from_file: bool) -> PathBuf {
+        if let Some(directory) = &self.credentials
+            && matches!(key, "username_file" | "password_file")
+        {
+            return directory.join(name);
+        }
+
+        let ordinary = if is_from_file { self.file.join(name) } else { PathBuf::from(name) };
+        if ordinary.exists() {
+            return ordinary;
+        }
+
+        let credential = match &self.credentials {
+            Some(directory) => Some(directory.join(name)).filter(|file| file.exists()),
+            None => find_source_of_credential(name, self.file),
+        };
+        credential.unwrap_or(ordinary)
     }
 }
 

@@ -41,9 +41,8 @@ pub struct ProcFiles {
 impl ProcFiles {
     /// Opens the files that exist.
     pub fn open() -> Self {
-        let [statm, task, fd] =
-            ["statm", "task", "fd"].map(|name| File::open(format!("/proc/self/{name}")).ok());
-        Self { statm, task, fd }
+        let open = |name: &str| File::open(format!("/proc/self/{name}")).ok();
+        Self { statm: open("statm"), task: open("task"), fd: open("fd") }
     }
 
     /// Reads the current values.

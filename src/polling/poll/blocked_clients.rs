@@ -75,27 +75,29 @@ impl BlockedClientReader {
     }
 }
 
-/// Counts the blocked clients. They count as paused only if nothing is written from the poll until a moment after the list. If there
-/// are none, it waits so long for another blocked client.
+/// Counts the blocked clients of a primary. Clients count as paused only if the primary writes nothing from the poll until a moment
+/// after CLIENT LIST. If no client is paused, the primary is watched for up to `wait`, in case a further client gets blocked.
 async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: Duration) -> ListResult {
     let (mut clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
-    let changes = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
+    let changes_at_poll = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
     let until = Instant::now() + wait;
 
     while clients.paused > 0 || Instant::now() < until {
         tokio::time::sleep(CONFIRMATION_TIME).await;
         let info = query_info(&mut client).await;
-        if Some(info.count_changes().ok_or(ListFailure::Failed)?) > changes {
+        let changes = info.count_changes().ok_or(ListFailure::Failed)?;
+        let may_have_written = changes_at_poll.is_none_or(|at_poll| changes > at_poll);
+        if may_have_written {
             return Ok(BlockedClients { paused: 0, ..clients });
         }
         if clients.paused > 0 {
             break;
         }
 
-        if info.unsigned("blocked_clients") > Some(clients.waiting) {
-            let list = client.list_clients().await;
-            clients =
-                parse_blocked_clients(list.as_deref().and_then(Reply::bytes).ok_or(ListFailure::Failed)?);
+        if info.unsigned("blocked_clients").is_some_and(|blocked| blocked > clients.waiting) {
+            let reply = client.list_clients().await;
+            let list = reply.as_deref().and_then(Reply::bytes).ok_or(ListFailure::Failed)?;
+            clients = parse_blocked_clients(list);
         }
     }
     Ok(clients)

@@ -14,9 +14,9 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Limits the further connections of all clusters.
 static CONNECTIONS: Semaphore = Semaphore::const_new(192);
-/// Number of them that idle connections leave free.
+/// Number of permits of `CONNECTIONS` that idle connections must leave free.
 const RESERVE: usize = 96;
-/// Number of idle connections to one node. A long wait needs so many.
+/// The most idle connections to one node. A long wait needs one for each of its three further PINGs.
 const MAX_IDLE: usize = 3;
 /// The longest stall whose end is measured.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -59,20 +59,23 @@ impl FurtherPings {
         }
 
         self.failed_at.retain(|_, at| now.duration_since(*at) < PAUSE_AFTER_FAILURE);
-        self.idle.retain(|it| {
-            let is_watched = now.duration_since(it.node.lock().waited_at) < WATCH_TIME;
-            it.client.idle.lock().is_open()
-                && now.duration_since(it.used_at) < if is_watched { WATCH_TIME } else { IDLE_TIME }
+        self.idle.retain(|connection| {
+            let is_watched = now.duration_since(connection.node.lock().waited_at) < WATCH_TIME;
+            let max_idle_time = if is_watched { WATCH_TIME } else { IDLE_TIME };
+            connection.client.idle.lock().is_open() && now.duration_since(connection.used_at) < max_idle_time
         });
     }
 
     /// Sends a PING if the wait for a node needs one. Returns whether other nodes should get one, too.
     pub(super) fn send_if_due(&mut self, target: &Target, node: &SharedConnection) -> bool {
         let mut state = node.lock();
-        let may_send = !state.refuses_pings && !self.failed_at.contains_key(target);
-        let Some(wait) = state.wait.as_mut().filter(|wait| may_send && wait.needs_further_ping()) else {
+        if state.refuses_pings || self.failed_at.contains_key(target) {
             return false;
-        };
+        }
+        let Some(wait) = &mut state.wait else { return false };
+        if !wait.needs_further_ping() {
+            return false;
+        }
 
         let (client, permit) = match self.idle.iter().rposition(|it| it.client.target() == target) {
             Some(index) => {
@@ -86,7 +89,8 @@ impl FurtherPings {
         };
 
         let connection = FurtherConnection { client, node: node.clone(), used_at: now(), _permit: permit };
-        self.tasks.spawn(send_ping(wait.start_further_ping(connection.used_at), connection));
+        let id = wait.start_further_ping(connection.used_at);
+        self.tasks.spawn(send_ping(id, connection));
         wait.needs_other_nodes()
     }
 }

@@ -32,11 +32,13 @@ use rce_cluster::model::time::MonotonicTime;
 /// Slots that are counted in one pipeline: some 60 µs of server time.
 const SLOTS_PER_PIPELINE: usize = 256;
 
-/// Round trip from which a node is distant. Its pipelines grow up to so many slots, because each costs a round trip.
+/// Round-trip time from which a node counts as distant.
 const DISTANT: Duration = Duration::from_millis(5);
+
+/// The pipelines to a distant node grow up to this many slots, because each pipeline costs a round trip.
 const MAX_SLOTS_PER_PIPELINE: usize = 4096;
 
-/// The pause after each pipeline is the time that it took, without the way to a distant node, multiplied by this.
+/// Ratio of the pause after a pipeline to the time that the server has worked on the pipeline.
 const PAUSE_FACTOR: u32 = 4;
 
 /// Migrating slots whose keys are counted on one node in one poll, at most. Each takes 0.2 µs of server time.
@@ -48,11 +50,18 @@ const MAX_TIME_PER_NODE: Duration = Duration::from_secs(10);
 /// Time until a node is tried again after an error.
 const RETRY_AFTER_ERROR: Duration = Duration::from_secs(60);
 
-/// Counts that are not complete yet, by node address. `keys` is the smallest DBSIZE so far.
+/// Counts that are not complete yet, by node address. `total_keys` is the smallest DBSIZE so far.
 type PartialKeyCounts = BTreeMap<Target, KeyCount>;
 
-/// The keys in some slots of a node and the number of commands that this took, or why they could not be counted.
-type PartResult = Result<(KeyCount, u64), KeyCountError>;
+/// The result of one pipeline, or why its keys could not be counted.
+type PartResult = Result<CountedPart, KeyCountError>;
+
+/// The keys in some slots of a node.
+struct CountedPart {
+    count: KeyCount,
+    /// Number of commands that the node has run for this part.
+    commands: u64,
+}
 
 /// The count that is running.
 struct RunningCount {
@@ -245,23 +254,31 @@ impl KeyCounter {
     fn add_part(&mut self, part: Option<PartResult>, schedule: &mut Schedule) {
         let Some(RunningCount { target, started_at, .. }) = &self.running else { return };
         let node = self.nodes.entry(target.clone()).or_default();
-        schedule.node(target).next_key_count = match part {
+
+        let next_count_at = match part {
+            // The time for this node is over. Its count continues after those of the other nodes that are due.
             None => now(),
-            Some(Err(error)) => match node.error.insert(error).refusals[..] {
-                [] => now().plus(RETRY_AFTER_ERROR.min(self.interval)),
-                _ => now().plus(RETRY_AFTER_REFUSAL.max(self.interval)),
-            },
-            Some(Ok((part, commands))) => {
-                node.commands += commands;
+            Some(Err(error)) => {
+                let pause = if error.refusals.is_empty() {
+                    RETRY_AFTER_ERROR.min(self.interval)
+                } else {
+                    RETRY_AFTER_REFUSAL.max(self.interval)
+                };
+                node.error = Some(error);
+                now().plus(pause)
+            }
+            Some(Ok(part)) => {
+                node.commands += part.commands;
                 node.error = None;
+
                 let count = self.partial.entry(target.clone()).or_default();
-                count.total_keys = count.total_keys.min(part.total_keys);
-                count.keys_by_slot.extend(part.keys_by_slot);
+                count.total_keys = count.total_keys.min(part.count.total_keys);
+                count.keys_by_slot.extend(part.count.keys_by_slot);
                 if count.keys_by_slot.len() < count.slots.len() as usize {
                     return;
                 }
-                let in_slots = count.keys_by_slot.iter().map(|(_, keys)| *keys).fold(0, u64::saturating_add);
-                if count.total_keys > in_slots && count.slots != SlotSet::all() {
+
+                if has_keys_in_other_slots(count) {
                     *count = start_count(SlotSet::all());
                     now()
                 } else {
@@ -270,8 +287,16 @@ impl KeyCounter {
                 }
             }
         };
+
+        schedule.node(target).next_key_count = next_count_at;
         self.running = None;
     }
+}
+
+/// Whether DBSIZE shows keys outside the slots that were counted.
+fn has_keys_in_other_slots(count: &KeyCount) -> bool {
+    let in_slots = count.keys_by_slot.iter().map(|(_, keys)| *keys).fold(0, u64::saturating_add);
+    count.total_keys > in_slots && count.slots != SlotSet::all()
 }
 
 /// A count of these slots that has not begun.
@@ -288,8 +313,8 @@ async fn count_slots(
     parts: UnboundedSender<PartResult>,
 ) {
     let started = Instant::now();
-    // A single slot first: if the user lacks the right, the server logs every refused command.
     let mut left = &slots[..];
+    // A single slot first: if the user lacks the right, the server logs every refused command.
     let mut size = 1;
     let mut fastest = Duration::MAX;
 
@@ -297,19 +322,25 @@ async fn count_slots(
         let slots = left.split_off(..size.min(left.len())).unwrap_or_default();
         let sent = Instant::now();
         let commands_before = client.commands();
-        let part = client.count_keys(slots).await.map(|count| (count, client.commands() - commands_before));
+        let counted = client.count_keys(slots).await;
+        let part = counted.map(|count| CountedPart { count, commands: client.commands() - commands_before });
+
         let is_over = part.is_err() || left.is_empty() || started.elapsed() > max_time;
-        if parts.send(part).is_err() || is_over {
+        let delivery = parts.send(part);
+        if is_over || delivery.is_err() {
             return;
         }
 
         let took = sent.elapsed();
         fastest = fastest.min(took);
-        let way = if fastest >= DISTANT { fastest } else { Duration::ZERO };
-        size = if took < (way * 2).min(timeout / 4) { size * 2 } else { size / 2 };
+        // A larger pipeline can take a second round trip, which is no work of the server.
+        let network_time = if fastest >= DISTANT { fastest * 2 } else { Duration::ZERO };
+        let may_grow = took < network_time.min(timeout / 4);
+        size = if may_grow { size * 2 } else { size / 2 };
         size = size.clamp(SLOTS_PER_PIPELINE, MAX_SLOTS_PER_PIPELINE);
-        // A larger pipeline can take further round trips, which are no work of the server.
-        sleep(took.saturating_sub(way * 2) * PAUSE_FACTOR).await;
+
+        let server_time = took.saturating_sub(network_time);
+        sleep(server_time * PAUSE_FACTOR).await;
     }
 }
 

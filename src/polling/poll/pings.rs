@@ -18,7 +18,7 @@ use crate::system_clock::now;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Microseconds between two ticks. They do not divide a second, so that a scheduled job does not always fall between two PINGs.
+/// Microseconds between two ticks. The period does not divide a second, so that a scheduled job does not always fall between two PINGs.
 const TICK: u64 = 230_000;
 /// The most ticks between two PINGs to a node.
 const MAX_SPACING: usize = 7;
@@ -29,17 +29,17 @@ const COMPARED_NODES: usize = 6;
 /// Time after which the replies that a poll still lacks are watched. Most polls are over by then.
 const LONG_POLL: Duration = Duration::from_millis(40);
 
-/// Time after which nearby nodes have replied. Reading then saves the next tick, and the caches of the processor are still warm.
+/// Time after which nearby nodes have replied. Reading their replies this early is cheap, because the processor's caches are still warm.
 const FIRST_LOOK: Duration = Duration::from_millis(1);
 
-/// Number of nodes that get PINGs, in all clusters.
+/// Number of nodes that get PINGs, in all clusters. It is global so that all clusters choose the same ticks.
 static ALL_NODES: AtomicUsize = AtomicUsize::new(0);
 
 /// A node whose late replies are examined.
 pub(super) struct PingedNode {
     pub(super) target: Target,
     pub(super) connection: SharedConnection,
-    /// Whether it gets PINGs between the polls.
+    /// Whether the node gets PINGs between the polls.
     pub(super) is_measured: bool,
 }
 
@@ -52,9 +52,11 @@ pub(super) struct Pinger {
 
 impl Pinger {
     pub(super) fn start(connector: Arc<Connector>) -> Self {
-        let ((nodes, receiver), mut task) = (watch::channel(Vec::new()), JoinSet::new());
+        let (nodes, receiver) = watch::channel(Vec::new());
         let long_poll = Arc::new(Notify::new());
-        // Otherwise the runtime pretends after some sockets that no further one is ready.
+
+        let mut task = JoinSet::new();
+        // Without `unconstrained`, tokio reports sockets as not ready once the task has read many, and their replies would seem late.
         task.spawn(unconstrained(run(receiver, Arc::clone(&long_poll), connector)));
         Self { nodes, long_poll, _task: task }
     }
@@ -62,7 +64,8 @@ impl Pinger {
     pub(super) fn set_nodes(&self, nodes: Vec<PingedNode>) {
         let count = |nodes: &[PingedNode]| nodes.iter().filter(|node| node.is_measured).count();
         ALL_NODES.fetch_add(count(&nodes), Relaxed);
-        ALL_NODES.fetch_sub(count(&self.nodes.send_replace(nodes)), Relaxed);
+        let previous = self.nodes.send_replace(nodes);
+        ALL_NODES.fetch_sub(count(&previous), Relaxed);
     }
 
     /// Runs the queries of a poll, and has their late replies examined.
@@ -83,31 +86,49 @@ impl Drop for Pinger {
     }
 }
 
+/// Sends the PINGs at each tick, and looks for replies while any is missing. Never returns.
 async fn run(nodes: watch::Receiver<Vec<PingedNode>>, long_poll: Arc<Notify>, connector: Arc<Connector>) {
     // Each mapped address may be a proxy of its own, which clients do not use.
     let is_path_shared = connector.cluster.address_map.is_empty();
-    let mut last_tick = 0;
-    let mut may_wait = false;
     let mut further = FurtherPings::new(connector);
+    let mut last_tick = 0;
+    let mut may_lack_replies = false;
+
     loop {
         let time = now();
         further.collect_connections(time);
-        let next_look =
-            may_wait.then(|| examine_waits(&nodes.borrow(), &mut further, is_path_shared, time)).flatten();
+        let until_next_look = if may_lack_replies {
+            examine_waits(&nodes.borrow(), &mut further, is_path_shared, time)
+        } else {
+            None
+        };
+
         let spacing = choose_spacing(ALL_NODES.load(Relaxed));
         let tick = time.0 / TICK;
-        let are_all_due = tick / spacing > last_tick / spacing;
-        if tick > std::mem::replace(&mut last_tick, tick) && send_pings(&nodes.borrow(), are_all_due, time) {
-            may_wait = true;
+        let sent = if tick / spacing > last_tick / spacing {
+            ping_measured_nodes(&nodes.borrow())
+        } else if tick > last_tick {
+            ping_watched_nodes(&nodes.borrow(), time)
+        } else {
+            0
+        };
+        last_tick = tick;
+        if sent > 0 {
+            may_lack_replies = true;
             sleep(FIRST_LOOK).await;
             continue;
         }
-        let step = if nodes.borrow().iter().any(|node| is_watched(node, time)) { 1 } else { spacing };
-        let next_tick = MonotonicTime((tick + 1).next_multiple_of(step) * TICK).duration_since(now());
-        match next_look {
-            // Only a real pause lets the runtime ask the kernel for replies.
-            Some(pause) => sleep(pause.min(next_tick).max(FIRST_LOOK)).await,
-            None => may_wait = timeout(next_tick.max(FIRST_LOOK), long_poll.notified()).await.is_ok(),
+
+        let has_watched_node = nodes.borrow().iter().any(|node| is_watched(node, time));
+        let next_tick = if has_watched_node { tick + 1 } else { (tick + 1).next_multiple_of(spacing) };
+        let until_next_tick = MonotonicTime(next_tick * TICK).duration_since(now());
+
+        // The task pauses for at least `FIRST_LOOK`, because only a real pause lets the runtime ask the kernel for replies.
+        if let Some(until_next_look) = until_next_look {
+            sleep(until_next_look.min(until_next_tick).max(FIRST_LOOK)).await;
+        } else {
+            let notified = timeout(until_next_tick.max(FIRST_LOOK), long_poll.notified()).await;
+            may_lack_replies = notified.is_ok();
         }
     }
 }
@@ -132,45 +153,80 @@ fn examine_waits(
     if waiting.is_empty() {
         return None;
     }
+
     let mut needs_other_nodes = false;
     for node in &waiting {
         needs_other_nodes |= further.send_if_due(&node.target, &node.connection);
     }
+
     if is_path_shared {
         compare_with_other_nodes(&waiting, nodes);
-    }
-    if is_path_shared && needs_other_nodes {
-        nodes.iter().filter(|node| node.connection.lock().send_ping()).take(COMPARED_NODES).for_each(drop);
+        if needs_other_nodes {
+            ping_nodes_for_comparison(nodes);
+        }
     }
     Some(pause)
 }
 
-/// Gives each wait the newest round trips to other nodes. A pause of a proxy or of a link would have held them up, too.
+/// Gives each wait the newest round trips to other nodes. A pause of a proxy or of a link would have delayed these round trips, too.
 fn compare_with_other_nodes(waiting: &[&PingedNode], nodes: &[PingedNode]) {
     let trips = nodes.iter().map(|node| node.connection.lock().last_round_trip);
     let newest = trips.k_largest_by_key(COMPARED_NODES, |trip| trip.sent_at).collect_vec();
     for node in waiting {
         if let Some(wait) = &mut node.connection.lock().wait {
-            newest.iter().for_each(|trip| wait.add_other_node(*trip));
+            for trip in &newest {
+                wait.add_other_node(*trip);
+            }
         }
     }
 }
 
-/// The ticks between two PINGs to a node without recent waits. In a large fleet, the PINGs then cost far less than the polls.
+/// The ticks between two PINGs to a node without recent waits: 1 for up to 4 nodes, 2 for 6 nodes, and 7 from 15 nodes on.
+/// In a large fleet, the PINGs then cost far less than the polls.
 fn choose_spacing(all_nodes: usize) -> u64 {
-    match all_nodes {
-        0 => MAX_SPACING as u64,
-        _ => ((all_nodes - 1) / 2).clamp(1, MAX_SPACING) as u64,
+    if all_nodes == 0 {
+        return MAX_SPACING as u64;
     }
+    ((all_nodes - 1) / 2).clamp(1, MAX_SPACING) as u64
 }
 
+/// Whether a node was late recently, and so gets a PING at each tick.
 fn is_watched(node: &PingedNode, now: MonotonicTime) -> bool {
     node.is_measured && now.duration_since(node.connection.lock().waited_at) < WATCH_TIME
 }
 
-/// Sends PING to all measured nodes, or only to those that were late recently. Returns whether any was sent.
-fn send_pings(nodes: &[PingedNode], are_all_due: bool, now: MonotonicTime) -> bool {
-    let due = nodes.iter().filter(|node| (are_all_due && node.is_measured) || is_watched(node, now));
-    let due = due.take(if are_all_due { nodes.len() } else { MAX_WATCHED });
-    due.filter(|node| node.connection.lock().send_ping()).count() > 0
+/// Sends PING to all measured nodes, and returns the number of PINGs sent.
+fn ping_measured_nodes(nodes: &[PingedNode]) -> usize {
+    send_pings(nodes.iter().filter(|node| node.is_measured))
+}
+
+/// Sends PING to the nodes that were late recently, and returns the number of PINGs sent.
+fn ping_watched_nodes(nodes: &[PingedNode], now: MonotonicTime) -> usize {
+    send_pings(nodes.iter().filter(|node| is_watched(node, now)).take(MAX_WATCHED))
+}
+
+/// Sends PING to each node whose connection is free, and returns the number of PINGs sent.
+fn send_pings<'a>(nodes: impl Iterator<Item = &'a PingedNode>) -> usize {
+    let mut sent = 0;
+    for node in nodes {
+        let is_sent = node.connection.lock().send_ping();
+        if is_sent {
+            sent += 1;
+        }
+    }
+    sent
+}
+
+/// Sends PING to a few nodes whose connections are free. Their replies show that the exporter's own network path works.
+fn ping_nodes_for_comparison(nodes: &[PingedNode]) {
+    let mut sent = 0;
+    for node in nodes {
+        let is_sent = node.connection.lock().send_ping();
+        if is_sent {
+            sent += 1;
+        }
+        if sent == COMPARED_NODES {
+            break;
+        }
+    }
 }

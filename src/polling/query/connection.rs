@@ -140,18 +140,22 @@ impl Connection {
 
     /// Reads as much of the reply to that PING as has arrived.
     pub(super) fn read_pong(&mut self) -> PingState {
+        if self.ping != PingState::Sent {
+            return self.ping;
+        }
+
         let mut buffer = [0; 512];
-        if self.ping == PingState::Sent
-            && let Some(size) = self.stream.read(&mut buffer).now_or_never()
-        {
-            match &buffer[..size.unwrap_or(0)] {
-                b"+PONG\r\n" => self.ping = PingState::Ready,
-                [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
-                part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
-                _ => {
-                    self.ping = PingState::Refused;
-                    self.is_broken = true;
-                }
+        let Some(size) = self.stream.read(&mut buffer).now_or_never() else { return self.ping };
+        match &buffer[..size.unwrap_or(0)] {
+            b"+PONG\r\n" => self.ping = PingState::Ready,
+            // Any other single line, such as an error, leaves the connection usable.
+            [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
+            // The end of the line has not arrived yet.
+            part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
+            // The connection was closed, or the bytes are no reply to one PING.
+            _ => {
+                self.ping = PingState::Refused;
+                self.is_broken = true;
             }
         }
         self.ping
@@ -190,7 +194,7 @@ impl Connection {
             self.last_replies.expire_denials(system_clock::now());
         }
         if !options.tables {
-            // These come with requests of their own.
+            // The replies that grow with the cluster are queried by separate requests.
             for id in CommandId::GROWING_REPLIES {
                 if !self.last_replies.is_denied(id) {
                     self.last_replies.remove(id);
@@ -208,10 +212,13 @@ impl Connection {
         }
 
         for id in CommandId::ALL {
-            match id {
-                _ if !options.is_due(id, self.last_replies.get(id), cluster) => {}
-                CommandId::ConfigGet if self.has_single_settings => request.add_single_settings(),
-                _ => request.add(id),
+            if !options.is_due(id, self.last_replies.get(id), cluster) {
+                continue;
+            }
+            if id == CommandId::ConfigGet && self.has_single_settings {
+                request.add_single_settings();
+            } else {
+                request.add(id);
             }
         }
         request.add_slot_keys(options.count_slots);

@@ -270,7 +270,8 @@ impl NodeClient {
         self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
 
-        if let (Commands::Due(..), Err(QueryFailure { reason, .. })) = (commands, &mut result)
+        if matches!(commands, Commands::Due(..))
+            && let Err(QueryFailure { reason, .. }) = &mut result
             && matches!(reason.error, QueryError::Connect(_))
             && self.replies_to_single_ping(login, deadline).await
         {

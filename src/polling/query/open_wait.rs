@@ -16,11 +16,17 @@ pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 /// The time before each further PING. The kernel rounds long timers, so after seconds it can repeat the first two together.
 const DELAYS: [Duration; 3] =
     [Duration::from_millis(60), Duration::from_millis(60), Duration::from_millis(1300)];
+/// Number of further PINGs that go out early in a wait. The last one follows after more than a second.
+const EARLY_PINGS: usize = 2;
+/// A long wait is looked at in steps of its length divided by this: every 50 ms after 10 s.
+const LOOKS_PER_DELAY: u32 = 200;
+/// Factor by which a prompt reply may exceed the usual time of a round trip.
+const PATH_TOLERANCE: f64 = 1.1;
 /// The longest time between replies that come together.
 const TOGETHER: Duration = Duration::from_millis(15);
 /// Delay within which TCP has repeated each of the first three requests.
 const FIRST_REPETITIONS: Duration = Duration::from_millis(450);
-/// The shortest time that puts two events in a certain order.
+/// Two events must be this far apart for their order to be certain.
 const MARGIN: Duration = Duration::from_millis(30);
 /// Time in which a server replies if nothing holds it up.
 const PROMPT: Duration = Duration::from_millis(5);
@@ -50,24 +56,34 @@ impl Outcome {
 /// Identifies a further PING.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct PingId {
-    /// Its connection may be opened only after this time.
+    /// When the PING was started. It is sent later if a connection has to be opened first.
     started_at: MonotonicTime,
+}
+
+/// A PING on a further connection.
+#[derive(Debug)]
+struct FurtherPing {
+    id: PingId,
+    outcome: Outcome,
 }
 
 /// A wait whose scope is not decided yet.
 #[derive(Debug)]
 pub(crate) struct OpenWait {
-    /// Its end is the last time at which all replies were certainly missing.
+    /// The wait so far. Its end is the last time at which all replies were certainly missing.
     wait: Wait,
     /// The usual time of a round trip.
     path: Duration,
-    /// The last two looks. The exporter may have paused before the last one, so only the previous one proves that a reply was missing.
+    /// The last look for replies.
     looked_at: MonotonicTime,
+    /// The look before the last. Only this look proves that a reply was missing, because the exporter may have paused since.
     certain_at: MonotonicTime,
-    /// The request on the connection of the polls, and whether that connection was lost.
+    /// The request on the connection of the polls.
     first: Outcome,
+    /// Whether the connection of the polls was lost during the wait.
     was_disconnected: bool,
-    further: Vec<(PingId, Outcome)>,
+    further: Vec<FurtherPing>,
+    /// Whether another node has served a request during the wait.
     have_others_replied: bool,
 }
 
@@ -100,16 +116,22 @@ impl OpenWait {
 
     /// Adds the reply on the connection of the polls, or the loss of that connection.
     pub(super) fn end_first(&mut self, replied_at: Option<MonotonicTime>) {
-        if self.first.to_round_trip().is_none() {
-            let trip = replied_at.map(|replied_at| RoundTrip { sent_at: self.wait.start, replied_at });
-            self.first = trip.map_or(Outcome::Failed, Outcome::Replied);
-            self.was_disconnected |= trip.is_none();
+        if matches!(self.first, Outcome::Replied(_)) {
+            return;
+        }
+
+        if let Some(replied_at) = replied_at {
+            self.first = Outcome::Replied(RoundTrip { sent_at: self.wait.start, replied_at });
+        } else {
+            self.first = Outcome::Failed;
+            self.was_disconnected = true;
         }
     }
 
     /// Records that all replies were read that the runtime knows of.
     pub(super) fn add_look(&mut self, now: MonotonicTime) {
-        self.certain_at = std::mem::replace(&mut self.looked_at, now);
+        self.certain_at = self.looked_at;
+        self.looked_at = now;
         if !self.has_reply() {
             self.wait.end = self.wait.end.max(self.certain_at);
         }
@@ -118,99 +140,153 @@ impl OpenWait {
     /// The time until the next look. The length of a long wait needs less precision.
     pub(crate) fn choose_pause(&self, now: MonotonicTime) -> Duration {
         let until_late = self.wait.start.plus(self.path + DELAYS[0]).duration_since(now);
-        until_late.max(LOOK_INTERVAL).max(self.measure_delay() / 200)
+        until_late.max(LOOK_INTERVAL).max(self.measure_delay() / LOOKS_PER_DELAY)
     }
 
     pub(crate) fn needs_further_ping(&self) -> bool {
-        let last = self.further.last().map_or(self.wait.start.plus(self.path), |(id, _)| id.started_at);
-        !self.has_reply()
-            && DELAYS.get(self.further.len()).is_some_and(|delay| self.wait.end >= last.plus(*delay))
+        if self.has_reply() {
+            return false;
+        }
+        let Some(delay) = DELAYS.get(self.further.len()) else { return false };
+
+        let since = match self.further.last() {
+            Some(ping) => ping.id.started_at,
+            None => self.wait.start.plus(self.path),
+        };
+        self.wait.end >= since.plus(*delay)
     }
 
     pub(crate) fn start_further_ping(&mut self, started_at: MonotonicTime) -> PingId {
-        self.further.push((PingId { started_at }, Outcome::Pending));
-        PingId { started_at }
+        let id = PingId { started_at };
+        self.further.push(FurtherPing { id, outcome: Outcome::Pending });
+        id
     }
 
-    /// Adds the reply to a further PING, or its failure. That of an earlier wait is ignored.
+    /// Adds the reply to a further PING, or its failure. A PING that belongs to an earlier wait is ignored.
     pub(crate) fn end_further_ping(&mut self, id: PingId, trip: Option<RoundTrip>) {
-        if let Some((_, outcome)) = self.further.iter_mut().find(|(known, _)| *known == id) {
-            *outcome = trip.map_or(Outcome::Failed, Outcome::Replied);
+        if let Some(ping) = self.further.iter_mut().find(|ping| ping.id == id) {
+            ping.outcome = trip.map_or(Outcome::Failed, Outcome::Replied);
         }
     }
 
-    /// Whether it may be a stall, and no other node has shown yet that the exporter's own path works.
+    /// Whether the wait may be a stall, and no other node has shown yet that the exporter's own path works.
     pub(crate) fn needs_other_nodes(&self) -> bool {
-        self.further.len() > 1 && !self.have_others_replied
+        self.further.len() >= EARLY_PINGS && !self.have_others_replied
     }
 
+    /// Adds a round trip to another node. It counts only if it lies clearly within the wait.
     pub(crate) fn add_other_node(&mut self, trip: RoundTrip) {
-        self.have_others_replied |=
-            trip.sent_at >= self.wait.start.plus(MARGIN) && trip.replied_at.plus(MARGIN) <= self.wait.end;
+        if trip.sent_at >= self.wait.start.plus(MARGIN) && trip.replied_at.plus(MARGIN) <= self.wait.end {
+            self.have_others_replied = true;
+        }
     }
 
-    /// The wait with its scope; `None` until the replies show it.
+    /// The finished wait; `None` until the replies show its scope.
     pub(super) fn decide(&self) -> Option<Wait> {
-        let is_complete = self.list_outcomes().all(|outcome| outcome != Outcome::Pending);
-        let Some(earliest) = self.list_replies().map(|trip| trip.replied_at).min() else {
-            return is_complete.then_some(self.wait);
+        let Some(earliest_reply) = self.list_replies().map(|trip| trip.replied_at).min() else {
+            return if self.has_pending_request() { None } else { Some(self.wait) };
         };
-        let is_overtaken = self.is_first_pending() && earliest.plus(MARGIN) <= self.certain_at;
-        let has_failure = self.further.iter().any(|(_, outcome)| *outcome == Outcome::Failed);
-        let scope = if self.has_prompt_reply() {
-            Scope::OneConnection
-        } else if self.have_replies_come_together() {
+
+        let scope = self.decide_scope(earliest_reply)?;
+        // The certain end lags up to two looks behind the reply. A longer gap may be a pause of the exporter.
+        let end = self.wait.end.plus(LOOK_INTERVAL * 2).min(earliest_reply);
+        Some(Wait { end, scope, ..self.wait })
+    }
+
+    /// What has held up the replies; `None` while a missing reply can still change the answer.
+    fn decide_scope(&self, earliest_reply: MonotonicTime) -> Option<Scope> {
+        if self.has_prompt_reply() {
+            return Some(Scope::OneConnection);
+        }
+
+        let has_failure = self.further.iter().any(|ping| ping.outcome == Outcome::Failed);
+        if self.have_replies_come_together() {
             let were_all_sent = !has_failure && self.list_replies().all(|trip| trip.sent_at <= self.wait.end);
-            if were_all_sent && self.have_others_replied { Scope::Node } else { Scope::NodeOrPath }
-        } else if is_overtaken {
-            Scope::OneConnection
-        } else if !is_complete && self.certain_at < earliest.plus(self.path * 2 + GRACE) {
+            if were_all_sent && self.have_others_replied {
+                return Some(Scope::Node);
+            }
+            return Some(Scope::NodeOrPath);
+        }
+
+        let is_first_overtaken = self.is_first_pending() && earliest_reply.plus(MARGIN) <= self.certain_at;
+        if is_first_overtaken {
+            return Some(Scope::OneConnection);
+        }
+
+        if self.has_pending_request() && self.certain_at < earliest_reply.plus(self.path * 2 + GRACE) {
             return None;
-        } else if self.further.len() < 2 || has_failure || self.was_disconnected {
-            Scope::Unknown
-        } else {
-            Scope::EachConnection
-        };
-        Some(Wait { end: self.wait.end.plus(LOOK_INTERVAL * 2).min(earliest), scope, ..self.wait })
+        }
+        if self.further.len() < EARLY_PINGS || has_failure || self.was_disconnected {
+            return Some(Scope::Unknown);
+        }
+        Some(Scope::EachConnection)
+    }
+
+    fn has_pending_request(&self) -> bool {
+        self.list_outcomes().any(|outcome| outcome == Outcome::Pending)
     }
 
     fn list_outcomes(&self) -> impl Iterator<Item = Outcome> {
-        std::iter::once(self.first).chain(self.further.iter().map(|(_, outcome)| *outcome))
+        std::iter::once(self.first).chain(self.further.iter().map(|ping| ping.outcome))
     }
 
     fn list_replies(&self) -> impl Iterator<Item = RoundTrip> {
         self.list_outcomes().filter_map(Outcome::to_round_trip)
     }
 
-    /// Whether the node has served one of the first two PINGs at once. A new connection may have waited for its TLS handshake instead.
+    /// Whether the node has served one of the early PINGs at once.
     fn has_prompt_reply(&self) -> bool {
-        self.further.iter().take(2).any(|(id, outcome)| {
-            let Some(trip) = outcome.to_round_trip() else { return false };
+        for ping in self.further.iter().take(EARLY_PINGS) {
+            let Outcome::Replied(trip) = ping.outcome else { continue };
+            // A new connection may have spent the stall in its TLS handshake. Then the time before sending counts, too.
             let was_sent_in_time = trip.sent_at <= self.wait.end && !self.was_disconnected;
-            let since = if was_sent_in_time { trip.sent_at } else { id.started_at };
-            trip.replied_at.duration_since(since) <= self.path.mul_f64(1.1) + PROMPT
-        })
+            let since = if was_sent_in_time { trip.sent_at } else { ping.id.started_at };
+            if trip.replied_at.duration_since(since) <= self.path.mul_f64(PATH_TOLERANCE) + PROMPT {
+                return true;
+            }
+        }
+        false
     }
 
-    /// Whether three requests have waited, and their replies came together. Two repeated packets can do that by chance, mostly
-    /// at their first repetition or after seconds. In between, two replies are enough, because the third one may be lost.
+    /// Whether at least three requests have waited, and their replies came together.
+    ///
+    /// TCP can repeat two lost packets together by chance, mostly at their first repetition or after seconds. So short and long
+    /// waits need three replies. For a wait in between, such as 800 ms, two replies are enough, because the third may be lost.
     fn have_replies_come_together(&self) -> bool {
-        let find_waiting = |index: usize, time| {
-            self.further.get(index).filter(|(id, _)| id.started_at.plus(self.path + time) <= self.wait.end)
-        };
-        if find_waiting(1, MARGIN).is_none() {
+        let Some(last_early_ping) = self.further.get(EARLY_PINGS - 1) else { return false };
+        if !self.has_waited(last_early_ping, MARGIN) {
             return false;
         }
-        let last = find_waiting(2, DELAYS[2]).map(|(_, outcome)| outcome.to_round_trip());
-        let requests = self.list_outcomes().take(if last.is_some() { 4 } else { 3 });
-        let replies =
-            requests.filter_map(Outcome::to_round_trip).sorted_by_key(|trip| trip.replied_at).collect_vec();
-        let needed = if last.is_some() || self.measure_delay() < FIRST_REPETITIONS { 3 } else { 2 };
-        replies.windows(needed).any(|group| {
-            group[needed - 1].replied_at.duration_since(group[0].replied_at) <= TOGETHER
-                && last.is_none_or(|last| last.is_some_and(|last| group.contains(&last)))
-        })
+
+        // After seconds, the kernel can repeat all early requests together. So the late PING must be one of the three.
+        if let Some(late_ping) = self.further.get(EARLY_PINGS)
+            && self.has_waited(late_ping, DELAYS[EARLY_PINGS])
+        {
+            let Outcome::Replied(late_reply) = late_ping.outcome else { return false };
+            let replies = sort_replies(self.list_outcomes());
+            return replies.windows(3).any(|group| are_together(group) && group.contains(&late_reply));
+        }
+
+        let early_replies = sort_replies(self.list_outcomes().take(1 + EARLY_PINGS));
+        let needed = if self.measure_delay() < FIRST_REPETITIONS { 3 } else { 2 };
+        early_replies.windows(needed).any(are_together)
     }
+
+    /// Whether the reply to a PING was certainly missing for `delay` beyond the usual time of a round trip.
+    fn has_waited(&self, ping: &FurtherPing, delay: Duration) -> bool {
+        ping.id.started_at.plus(self.path + delay) <= self.wait.end
+    }
+}
+
+/// The replies to these requests, in the order of their arrival.
+fn sort_replies(requests: impl Iterator<Item = Outcome>) -> Vec<RoundTrip> {
+    requests.filter_map(Outcome::to_round_trip).sorted_by_key(|trip| trip.replied_at).collect_vec()
+}
+
+/// Whether several replies, in the order of their arrival, came at nearly the same instant.
+fn are_together(replies: &[RoundTrip]) -> bool {
+    let [first, .., last] = replies else { return false };
+    last.replied_at.duration_since(first.replied_at) <= TOGETHER
 }
 
 #[cfg(test)]

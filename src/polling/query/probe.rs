@@ -73,6 +73,7 @@ impl Probe {
         let duration = started.elapsed();
 
         let recording = std::mem::take(&mut *recording.lock().unwrap_or_else(PoisonError::into_inner));
+        // A probe sends one command, after AUTH if it has a login.
         let sent_commands = if login.is_some() { 2 } else { 1 };
         let commands = recording.replies.len().min(sent_commands) as u64;
         self.connector.totals.count_denials(&self.target, &recording.replies);

@@ -139,6 +139,7 @@ impl Request {
         let mut command_replies = Vec::with_capacity(CommandId::ALL.len());
         let mut settings = Vec::new();
         let mut slot_keys = Vec::new();
+
         for (expected, reply) in self.expected.into_iter().zip(replies) {
             let reply = shorten_error(reply);
             match expected {

@@ -14,16 +14,16 @@ use rce_trackers::load::ThreadTime;
 /// requests are judged, so the last reply shows a whole window without errors.
 const READING_TIME: Duration = Duration::from_secs(20);
 
-/// Shortest time between two readings in that time, unless there are new errors.
+/// Shortest time between two readings within `READING_TIME`, unless there are new errors.
 const QUIET_INTERVAL: Duration = Duration::from_millis(4500);
 
 /// Commands per second by which the load of a node must change, besides doubling or halving.
 const MIN_RATE_CHANGE: f64 = 20.0;
 
-/// Share of the time between two replies in which a main thread must have worked.
+/// A node counts as busy if its main thread has worked for this share of the time between two replies.
 const MIN_BUSY: f64 = 0.3;
 
-/// Seconds by which a reply must be later than twice the previous one.
+/// A reply counts as late if it takes this many seconds more than twice the previous response time.
 const MIN_DELAY: f64 = 0.03;
 
 /// Time for which the counts of a primary are read after one of its replicas has stopped acknowledging. They show which writes that
@@ -38,7 +38,7 @@ struct Signs {
     errors: u64,
     keys: u64,
     commands: u64,
-    /// Those of them that this exporter has sent.
+    /// The commands that this exporter has sent. `commands` includes them.
     own_commands: u64,
     /// Seconds in which the main thread has worked.
     busy: f64,
@@ -49,7 +49,7 @@ struct Signs {
     is_replica: bool,
     is_link_up: bool,
     has_open_slot: bool,
-    /// Its replicas that have just acknowledged data.
+    /// Number of the node's replicas that have just acknowledged data.
     replicas: usize,
 }
 
@@ -80,12 +80,14 @@ impl Signs {
 #[derive(Debug, Default)]
 pub(super) struct CommandStatsSchedule {
     last: Option<Signs>,
-    /// Commands per second between its last two replies.
+    /// Commands per second between the last two replies of the node.
     rate: Option<f64>,
     read_until: MonotonicTime,
     next_reading: MonotonicTime,
-    /// The number of its replicas, and the last poll in which so many acknowledged data.
-    replicas: (usize, MonotonicTime),
+    /// Number of replicas that are expected to acknowledge data.
+    expected_replicas: usize,
+    /// The last poll in which all expected replicas acknowledged data.
+    fully_replicated_at: MonotonicTime,
     /// Whether the counts are read in this poll.
     pub(super) is_due: bool,
 }
@@ -101,20 +103,14 @@ impl CommandStatsSchedule {
     fn add_signs(&mut self, now: Signs) {
         let last = self.last.replace(now);
         let has_new_errors = last.is_none_or(|last| measure_growth(now.errors, last.errors) != Some(0));
+        let has_new_role = last.is_some_and(|last| last.is_replica != now.is_replica);
         // The rates of requests begin again with a new role.
-        if has_new_errors || last.is_some_and(|last| last.is_replica != now.is_replica) {
+        if has_new_errors || has_new_role {
             self.read_until = now.at.plus(READING_TIME);
         }
+        self.update_expected_replicas(&now);
 
-        let (replicas, complete_at) = self.replicas;
-        if now.replicas >= replicas
-            || now.is_replica
-            || now.at.duration_since(complete_at) > UNREPLICATED_TIME
-        {
-            self.replicas = (now.replicas, now.at);
-        }
-
-        let is_watched = now.at < self.read_until || now.replicas < self.replicas.0;
+        let is_watched = now.at < self.read_until || now.replicas < self.expected_replicas;
         self.is_due = is_watched && (has_new_errors || self.next_reading <= now.at);
         if self.is_due {
             self.next_reading = now.at.plus(QUIET_INTERVAL);
@@ -124,28 +120,47 @@ impl CommandStatsSchedule {
 
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
         // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
-        self.is_due |= now.handover_requests != last.handover_requests || last.is_replica != now.is_replica;
-        // Those of DUMP show whether somebody has saved a former primary before its sync.
+        self.is_due |= now.handover_requests != last.handover_requests || has_new_role;
+        // The calls of DUMP show whether somebody has saved a former primary before its sync.
         self.is_due |= now.is_link_up && !last.is_link_up;
+        self.compare_load(&last, &now);
+    }
 
-        let seconds = now.at.seconds_since(last.at);
-        let Some((commands, busy)) =
-            measure_growth(now.commands, last.commands).zip(measure_growth(now.busy, last.busy))
-        else {
+    /// Expects the replicas that acknowledge data now. A primary expects a missing replica for `UNREPLICATED_TIME`.
+    fn update_expected_replicas(&mut self, now: &Signs) {
+        if now.replicas >= self.expected_replicas
+            || now.is_replica
+            || now.at.duration_since(self.fully_replicated_at) > UNREPLICATED_TIME
+        {
+            self.expected_replicas = now.replicas;
+            self.fully_replicated_at = now.at;
+        }
+    }
+
+    /// Makes a reading due if the node's load has changed, if it is busy or late, or if it has lost half of its keys.
+    fn compare_load(&mut self, last: &Signs, now: &Signs) {
+        let commands = measure_growth(now.commands, last.commands);
+        let busy = measure_growth(now.busy, last.busy);
+        let (Some(commands), Some(busy)) = (commands, busy) else {
             // The counters have begun again.
             self.is_due = true;
             return;
         };
-        let rate =
-            commands.saturating_sub(count_growth(now.own_commands, last.own_commands)) as f64 / seconds;
-        let has_other_load = self.rate.replace(rate).is_some_and(|before| {
+
+        let seconds = now.at.seconds_since(last.at);
+        let own_commands = count_growth(now.own_commands, last.own_commands);
+        let rate = commands.saturating_sub(own_commands) as f64 / seconds;
+        let has_other_load = self.rate.is_some_and(|before| {
             let low = before.min(rate);
             let high = before.max(rate);
             high > 2.0 * low && high - low > MIN_RATE_CHANGE
         });
+        self.rate = Some(rate);
+
         let is_busy = busy >= MIN_BUSY * seconds;
         let is_late = now.response > 2.0 * last.response + MIN_DELAY;
-        self.is_due |= has_other_load || is_busy || is_late || now.keys < last.keys / 2;
+        let has_lost_keys = now.keys < last.keys / 2;
+        self.is_due |= has_other_load || is_busy || is_late || has_lost_keys;
     }
 }
 

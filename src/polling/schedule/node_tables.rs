@@ -75,21 +75,27 @@ pub(super) fn find_outdated<'a>(
     let mut deviating = Vec::new();
     for snapshot in snapshots.iter().filter(|snapshot| snapshot.cluster_info.is_ok()) {
         let target = &snapshot.target;
-        let summary = ClusterInfoSummary::from_snapshot(snapshot);
         let before = previous.get(target).filter(|before| node_state(before) == node_state(snapshot));
-        match before.zip(snapshot.cluster_nodes.as_ref().ok().filter(|own| !migrating.contains(&own.myself)))
-        {
-            None => due.push((target, TableDue::Urgent)),
-            Some((before, _)) if ClusterInfoSummary::from_snapshot(before) != summary => {
-                due.push((target, TableDue::Outdated));
-            }
-            Some((_, own)) => {
-                let lacks_link =
-                    own.disconnected_peers.iter().merge_join_by(&flagged, Ord::cmp).any(|it| it.is_left());
-                let is_deviating =
-                    lacks_link || summary != common || Some(own.table.fingerprint) != reference;
-                deviating.extend(is_deviating.then_some((own.queried_at, target)));
-            }
+        let (Some(before), Ok(own)) = (before, &snapshot.cluster_nodes) else {
+            due.push((target, TableDue::Urgent));
+            continue;
+        };
+        if migrating.contains(&own.myself) {
+            due.push((target, TableDue::Urgent));
+            continue;
+        }
+
+        let summary = ClusterInfoSummary::from_snapshot(snapshot);
+        if ClusterInfoSummary::from_snapshot(before) != summary {
+            due.push((target, TableDue::Outdated));
+            continue;
+        }
+
+        // A missing link counts only if the reference table shows no problem of that peer.
+        let lacks_link =
+            own.disconnected_peers.iter().merge_join_by(&flagged, Ord::cmp).any(|it| it.is_left());
+        if lacks_link || summary != common || Some(own.table.fingerprint) != reference {
+            deviating.push((own.queried_at, target));
         }
     }
 

@@ -23,17 +23,28 @@ pub(super) const AUTH_TYPES: [&str; 5] = [
     "RequireAndVerifyClientCert",
 ];
 
-/// Whether a type means that a certificate is requested, mandatory, verified. Empty is `NoClientCert`;
-/// `RequireClientCert` is the older name of `RequireAnyClientCert`.
-pub(super) fn auth_type(text: &str) -> Option<(bool, bool, bool)> {
-    match text {
-        "" | "NoClientCert" => Some((false, false, false)),
-        "RequestClientCert" => Some((true, false, false)),
-        "RequireAnyClientCert" | "RequireClientCert" => Some((true, true, false)),
-        "VerifyClientCertIfGiven" => Some((true, false, true)),
-        "RequireAndVerifyClientCert" => Some((true, true, true)),
-        _ => None,
-    }
+/// What a value of `client_auth_type` demands of the certificate of a client.
+pub(super) struct CertificatePolicy {
+    pub(super) requested: bool,
+    pub(super) mandatory: bool,
+    pub(super) verified: bool,
+}
+
+/// Parses `client_auth_type`. An empty text means `NoClientCert`, and `RequireClientCert` is the older name of `RequireAnyClientCert`.
+pub(super) fn parse_auth_type(text: &str) -> Option<CertificatePolicy> {
+    let policy = match text {
+        "" | "NoClientCert" => CertificatePolicy { requested: false, mandatory: false, verified: false },
+        "RequestClientCert" => CertificatePolicy { requested: true, mandatory: false, verified: false },
+        "RequireAnyClientCert" | "RequireClientCert" => {
+            CertificatePolicy { requested: true, mandatory: true, verified: false }
+        }
+        "VerifyClientCertIfGiven" => CertificatePolicy { requested: true, mandatory: false, verified: true },
+        "RequireAndVerifyClientCert" => {
+            CertificatePolicy { requested: true, mandatory: true, verified: true }
+        }
+        _ => return None,
+    };
+    Some(policy)
 }
 
 /// Verifies that one of these certificate authorities has signed a certificate; without any, one of the system's.

@@ -195,6 +195,7 @@ impl Validator<'_> {
         let mut chosen = Vec::new();
         let mut skipped = Vec::new();
         let mut has_unknown = false;
+
         for (n, name) in names.iter().enumerate() {
             let Some(name) = name.as_ref().map(|Text(name)| name.as_str()) else {
                 has_unknown = true;
@@ -228,18 +229,20 @@ impl Validator<'_> {
         let names_authorities = given(&raw.client_ca).or(given(&raw.client_ca_file)).is_some();
 
         let text = given(&raw.client_auth_type).unwrap_or_default();
-        let Some((requested, mandatory, verified)) = client_certificates::auth_type(text) else {
+        let Some(policy) = client_certificates::parse_auth_type(text) else {
             let wanted = client_certificates::AUTH_TYPES.join(", ");
             let message = format!("{} is no such type: wanted one of {wanted}", quote_value(text));
             self.section.invalid("client_auth_type", message);
             return None;
         };
 
-        if !requested && (names_authorities || raw.client_allowed_sans.is_some()) {
-            let key = match (names_authorities, given(&raw.client_ca).is_some()) {
-                (true, true) => "client_ca",
-                (true, false) => "client_ca_file",
-                (false, _) => "client_allowed_sans",
+        if !policy.requested && (names_authorities || raw.client_allowed_sans.is_some()) {
+            let key = if given(&raw.client_ca).is_some() {
+                "client_ca"
+            } else if given(&raw.client_ca_file).is_some() {
+                "client_ca_file"
+            } else {
+                "client_allowed_sans"
             };
             let message = "no client is asked for a certificate: it takes a client_auth_type such as RequireAndVerifyClientCert";
             self.section.inconsistent(key, message);
@@ -248,17 +251,33 @@ impl Validator<'_> {
         if names_authorities && authorities.is_none() {
             return None;
         }
-        if !requested {
+        if !policy.requested {
             return Some(Arc::new(NoClientAuth));
         }
 
-        let by_authority = verified.then(|| authority_verifier(authorities.as_deref())).transpose();
-        let by_authority = by_authority.map_err(|(key, message)| self.section.invalid(key, message)).ok()?;
+        let by_authority = if policy.verified {
+            match authority_verifier(authorities.as_deref()) {
+                Ok(verifier) => Some(verifier),
+                Err((key, message)) => {
+                    self.section.invalid(key, message);
+                    return None;
+                }
+            }
+        } else {
+            None
+        };
+
         let names = raw.client_allowed_sans.clone();
         let allowed_names = names.map(|names| names.into_iter().flatten().map(|Text(name)| name).collect());
         let trusted = authorities.unwrap_or_default();
         let provider = tls_files::crypto_provider();
-        Some(Arc::new(Verifier { by_authority, trusted, mandatory, allowed_names, provider }))
+        Some(Arc::new(Verifier {
+            by_authority,
+            trusted,
+            mandatory: policy.mandatory,
+            allowed_names,
+            provider,
+        }))
     }
 }
 
