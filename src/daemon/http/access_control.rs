@@ -127,23 +127,31 @@ impl AccessControl {
     fn reload(&self, loaded: &mut LoadedFile) {
         let Reading { watched_files, outcome } = web_config::read(&self.file);
         loaded.watched_files = watched_files;
-        let error = match outcome {
-            Ok(config) => match removed_protection(&loaded.config, &config) {
-                None => {
-                    log_notes(&config);
-                    // An unchanged rate limit keeps its tokens: a change of something else must not refill it.
-                    loaded.tokens = loaded.tokens.filter(|_| loaded.config.rate == config.rate);
-                    loaded.config = Arc::new(config);
-                    self.last_reload.record(true, now());
-                    tracing::info!(event = log_message::WEB_CONFIG_RELOADED, file = %self.file.display(), "web configuration reloaded");
-                    return;
-                }
-                Some(protection) => {
-                    format!("{}: turning {protection} off needs a restart", self.file.display())
-                }
-            },
-            Err(errors) => errors.to_string(),
+
+        let config = match outcome {
+            Ok(config) => config,
+            Err(errors) => {
+                self.report_failed_reload(&errors.to_string());
+                return;
+            }
         };
+        if let Some(protection) = removed_protection(&loaded.config, &config) {
+            let error = format!("{}: turning {protection} off needs a restart", self.file.display());
+            self.report_failed_reload(&error);
+            return;
+        }
+
+        log_notes(&config);
+        // An unchanged rate limit keeps its tokens: a change of something else must not refill it.
+        if loaded.config.rate != config.rate {
+            loaded.tokens = None;
+        }
+        loaded.config = Arc::new(config);
+        self.last_reload.record(true, now());
+        tracing::info!(event = log_message::WEB_CONFIG_RELOADED, file = %self.file.display(), "web configuration reloaded");
+    }
+
+    fn report_failed_reload(&self, error: &str) {
         self.last_reload.record(false, now());
         tracing::error!(event = log_message::WEB_CONFIG_REJECTED, errors = %error, "web configuration not reloaded, the previous one stays in force");
     }

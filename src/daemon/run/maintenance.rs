@@ -83,12 +83,16 @@ fn answer_for_clusters<'a>(
 ) -> Result<Vec<(&'a PollResult, StopAnswer)>, MaintenanceError> {
     let unknown = list_unknown(results, names);
     let mut answers = Vec::new();
-    for result in results.iter().filter(|_| !unknown.is_empty()) {
-        answers
-            .extend(explain_missing_cluster(&result.view).map(|why| (result, StopAnswer::cannot_tell(why))));
-    }
-    if answers.is_empty() && !unknown.is_empty() {
-        return Err(MaintenanceError::UnknownNodes(unknown.join(", ")));
+    if !unknown.is_empty() {
+        // An unknown node may belong to a cluster that could not be read.
+        for result in results {
+            if let Some(why) = explain_missing_cluster(&result.view) {
+                answers.push((result, StopAnswer::cannot_tell(why)));
+            }
+        }
+        if answers.is_empty() {
+            return Err(MaintenanceError::UnknownNodes(unknown.join(", ")));
+        }
     }
 
     for result in results {
@@ -143,7 +147,7 @@ pub async fn ask_exporter(
     for cluster in clusters {
         let path = format!("/api/v1/clusters/{}/ok-to-stop?{}", encode(&cluster), query.join("&"));
         let HttpResponse { status, body } = ask(exporter, &path, accept).await?;
-        verdicts.push(match status {
+        let verdict = match status {
             200 => Answer::Yes,
             409 => Answer::No,
             503 => Answer::CannotTell,
@@ -152,7 +156,8 @@ pub async fn ask_exporter(
                 continue;
             }
             _ => return Err(MaintenanceError::Exporter(format!("status {status}: {}", body.trim()))),
-        });
+        };
+        verdicts.push(verdict);
         texts.push(body);
     }
 
@@ -189,10 +194,12 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
     let mut results = poll_all(&mut pollers).await;
     let names = NodeNames { nodes: Vec::new(), zones: command.zones.clone() };
     let missing = Vec::from_iter(results.iter().filter_map(|result| explain_missing_cluster(&result.view)));
-    if let (Some(zone), []) = (list_unknown(&results, &names).into_iter().next(), &missing[..]) {
+    if missing.is_empty()
+        && let Some(zone) = list_unknown(&results, &names).into_iter().next()
+    {
         return Err(MaintenanceError::UnknownNodes(zone));
     }
-    // A script keeps the JSON to itself.
+    // JSON goes to a script, so the operator would not see the reasons in it.
     if matches!(command.format, ReportFormat::Json) {
         for why in &missing {
             output::print_error(&format!("no plan: {why}"));
@@ -208,10 +215,8 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
         }
         let verdict = worst(plans.iter().map(|(_, plan)| plan.verdict()));
         let text = render(&plans, command);
-        if !command.watch
-            || !missing.is_empty()
-            || plans.iter().all(|(_, plan)| *plan == RestartPlan::default())
-        {
+        let is_finished = plans.iter().all(|(_, plan)| *plan == RestartPlan::default());
+        if !command.watch || !missing.is_empty() || is_finished {
             return Ok(Output { text, verdict });
         }
 

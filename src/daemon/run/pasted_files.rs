@@ -48,10 +48,12 @@ pub fn are_captures(paths: &[PathBuf]) -> anyhow::Result<bool> {
 pub fn check_pastes(settings: &AnalysisSettings, paths: &[PathBuf]) -> anyhow::Result<PasteResult> {
     let mut files = Files::default();
     for path in paths {
-        match path {
-            _ if is_standard_input(path) => files.add(path, read_stream(io::stdin().lock(), MAX_BYTES))?,
-            _ if path.is_dir() => files.add_folder(path)?,
-            _ => files.add(path, read_file(path, MAX_BYTES))?,
+        if is_standard_input(path) {
+            files.add(path, read_stream(io::stdin().lock(), MAX_BYTES))?;
+        } else if path.is_dir() {
+            files.add_folder(path)?;
+        } else {
+            files.add(path, read_file(path, MAX_BYTES))?;
         }
     }
 

@@ -24,7 +24,11 @@ const FIRST_POLLS_AT_ONCE: usize = 16;
 type Publisher = Arc<watch::Sender<Option<Arc<PollResult>>>>;
 
 /// What is kept of a cluster while its poll loop is replaced. Its last result is served until the next one is there.
-type StoppedLoop = (Publisher, Start);
+#[derive(Default)]
+struct StoppedLoop {
+    publisher: Publisher,
+    start: Start,
+}
 
 /// The running poll loops, by name of the cluster.
 pub(super) struct PollLoops {
@@ -32,7 +36,7 @@ pub(super) struct PollLoops {
     other_clusters: OtherClusters,
     unreachable: Arc<Mutex<UnreachableClusters>>,
     running: BTreeMap<Arc<str>, PollLoop>,
-    /// Where they save their states.
+    /// Where the poll loops save their states.
     storage: Option<Storage>,
 }
 
@@ -65,7 +69,7 @@ impl PollLoops {
             self.storage = config.storage_path.as_deref().map(Storage::start);
         }
 
-        // First, so that no cluster that is polled already waits for the disk.
+        // State files are read before any loop stops, so that no running cluster waits for the disk.
         let former_names = self.find_former_names(config);
         let mut restored = self.restore_new_clusters(config, &former_names).await;
 
@@ -77,12 +81,7 @@ impl PollLoops {
         self.running = unchanged;
         let mut stopped = self.stop_all(old).await;
 
-        // All are taken out first, because two clusters may have swapped their names. The last result has the former name.
-        let renamed =
-            Vec::from_iter(former_names.into_iter().filter_map(|(name, former)| {
-                Some((name, (Publisher::default(), stopped.remove(&former)?.1)))
-            }));
-        stopped.extend(renamed);
+        rename_loops(&mut stopped, former_names);
 
         let names = config.clusters.iter().map(|cluster| Arc::clone(&cluster.name));
         self.exporter_metrics.set_clusters(names.clone());
@@ -145,7 +144,8 @@ impl PollLoops {
 
         let mut restored = BTreeMap::new();
         for (name, history) in storage.load(&Vec::from_iter(new), &config.clusters).await {
-            restored.insert(name, (Publisher::default(), Start { history, is_restored: true }));
+            let start = Start { history, is_restored: true };
+            restored.insert(name, StoppedLoop { publisher: Publisher::default(), start });
         }
         restored
     }
@@ -154,7 +154,7 @@ impl PollLoops {
         &self,
         cluster: &Arc<Cluster>,
         poll: Poll,
-        (publisher, start): StoppedLoop,
+        StoppedLoop { publisher, start }: StoppedLoop,
         first_polls: ConcurrencyLimit,
     ) -> PollLoop {
         let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe())
@@ -186,15 +186,28 @@ impl PollLoops {
             match running.task.await {
                 Ok(history) => {
                     let start = Start { history, is_restored: false };
-                    stopped.insert(Arc::clone(&name), (running.supervisor.publisher, start));
+                    let publisher = running.supervisor.publisher;
+                    stopped.insert(Arc::clone(&name), StoppedLoop { publisher, start });
                 }
                 Err(error) => {
                     tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster = &*name, %error, "the poll loop ended by a panic");
                 }
             }
-            // In the new configuration its nodes may belong to another cluster.
+            // In the new configuration, the nodes of this cluster may belong to another one.
             self.other_clusters.remove(&name);
         }
         stopped
     }
+}
+
+/// Moves the histories of renamed clusters to their new names. Their last results are dropped, because these have the former names.
+fn rename_loops(stopped: &mut BTreeMap<Arc<str>, StoppedLoop>, former_names: BTreeMap<Arc<str>, Arc<str>>) {
+    // All loops are taken out before any is put back, because two clusters may have swapped their names.
+    let mut renamed = Vec::new();
+    for (name, former) in former_names {
+        if let Some(StoppedLoop { start, .. }) = stopped.remove(&former) {
+            renamed.push((name, StoppedLoop { publisher: Publisher::default(), start }));
+        }
+    }
+    stopped.extend(renamed);
 }

@@ -26,7 +26,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// How long after the start a state file counts as the possible cause of panics.
 const STATE_SUSPECTED_FOR: Duration = Duration::from_secs(600);
 
-/// The number of panics in that time at which the restored history is dropped.
+/// The number of panics within `STATE_SUSPECTED_FOR` at which the restored history is dropped.
 const MAX_PANICS_WITH_STATE: u32 = 3;
 
 /// What every start of the poll loop of one cluster needs.
@@ -61,8 +61,9 @@ impl Supervisor {
         stop: watch::Receiver<bool>,
     ) -> History {
         let started = Instant::now();
-        let mut panics = 0;
+        let mut panics_in_a_row = 0;
         let mut all_panics = 0;
+
         loop {
             let mut poller =
                 Poller::new(&self.cluster, self.poll, history, self.context.clone()).with_small_snapshots();
@@ -81,32 +82,43 @@ impl Supervisor {
             history = poller.into_history();
             let Err(panic) = ended else {
                 // Without a result, the history is that of the file, or a panic has left it half updated.
-                if let Some(saver) = saver.filter(|_| has_result) {
+                if has_result && let Some(saver) = saver {
                     saver.save(&history);
                 }
                 return history;
             };
 
-            (panics, all_panics) = (if has_result { 1 } else { panics + 1 }, all_panics + 1);
-            is_restored &= started.elapsed() < STATE_SUSPECTED_FOR;
-            if panics > 1 || (is_restored && all_panics >= MAX_PANICS_WITH_STATE) {
+            panics_in_a_row = if has_result { 1 } else { panics_in_a_row + 1 };
+            all_panics += 1;
+            if started.elapsed() >= STATE_SUSPECTED_FOR {
+                is_restored = false;
+            }
+            let is_history_suspected =
+                panics_in_a_row > 1 || (is_restored && all_panics >= MAX_PANICS_WITH_STATE);
+            if is_history_suspected {
                 history = History::default();
-                saver.iter_mut().filter(|_| is_restored).for_each(Saver::reject_file);
+                if is_restored && let Some(saver) = &mut saver {
+                    saver.reject_file();
+                }
                 is_restored = false;
             }
 
-            let pause = pause(panics, self.poll.interval);
-            self.context.counters.panics.inc();
-            self.published.poll_ended(Instant::now() + pause);
-            let cluster = &*self.cluster.name;
-            let panic = panic_message(&*panic);
-            tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the poll loop panicked");
+            let pause = pause(panics_in_a_row, self.poll.interval);
+            self.report_panic(panic_message(&*panic), pause);
 
             tokio::select! {
                 () = wait_until_set(stop.clone()) => return history,
                 () = sleep(pause) => {}
             }
         }
+    }
+
+    /// Counts and logs a panic, and lets the health check expect no poll during the `pause`.
+    fn report_panic(&self, panic: &str, pause: Duration) {
+        self.context.counters.panics.inc();
+        self.published.poll_ended(Instant::now() + pause);
+        let cluster = &*self.cluster.name;
+        tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the poll loop panicked");
     }
 
     fn publish(&self, mut result: PollResult, history: &History, saver: &mut Option<Saver>) {

@@ -112,19 +112,27 @@ impl SaveSchedule {
         outcome: Outcome,
     ) -> Action {
         let Some((saved_at, saved)) = &self.last else { return Action::Save };
-        let age = now.duration_since(*saved_at);
-
-        match outcome {
-            Outcome::Running if now.duration_since(self.waiting_since) >= MAX_SAVE_TIME => {
-                self.waiting_since = now;
-                Action::ReportHang
+        if matches!(outcome, Outcome::Running) {
+            if now.duration_since(self.waiting_since) < MAX_SAVE_TIME {
+                return Action::Wait;
             }
-            Outcome::Running => Action::Wait,
-            _ if age < facts.min_pause() => Action::Wait,
-            _ if facts.has_failures && age >= PAUSE_DURING_HARM => Action::Save,
-            Outcome::Saved if age + interval <= MAX_PAUSE && !facts.differ_from(saved) => Action::Wait,
-            Outcome::Saved | Outcome::Failed => Action::Save,
+            self.waiting_since = now;
+            return Action::ReportHang;
         }
+
+        let age = now.duration_since(*saved_at);
+        if age < facts.min_pause() {
+            return Action::Wait;
+        }
+        if facts.has_failures && age >= PAUSE_DURING_HARM {
+            return Action::Save;
+        }
+        if matches!(outcome, Outcome::Failed) {
+            return Action::Save;
+        }
+
+        let is_too_old_at_next_poll = age + interval > MAX_PAUSE;
+        if is_too_old_at_next_poll || facts.differ_from(saved) { Action::Save } else { Action::Wait }
     }
 
     /// Records that the save of the poll at `now` has begun.

@@ -60,9 +60,11 @@ impl EarlierFiles {
 
     fn find_scrape(&self) -> Option<Scrape> {
         let jobs = self.prometheus["scrape_configs"].as_array()?;
-        let [has_rules, has_other] =
-            ["rules", "other"].map(|set| jobs.iter().any(|job| job["params"]["series"][0] == set));
-        has_rules.then_some(if has_other { Scrape::Split } else { Scrape::Rules })
+        let has_job = |set: &str| jobs.iter().any(|job| job["params"]["series"][0] == set);
+        if !has_job("rules") {
+            return None;
+        }
+        Some(if has_job("other") { Scrape::Split } else { Scrape::Rules })
     }
 
     /// The interval of the second group, which records the statistics of commands.
