@@ -9,9 +9,9 @@
 
 mod annotated;
 pub(crate) mod credentials;
-mod defaults;
 mod errors;
 mod file;
+mod merge_defaults;
 mod misplaced_keys;
 mod origins;
 mod paths;

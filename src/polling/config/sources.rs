@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use config::{Environment, Map, Value, ValueKind};
 
 use super::credentials::trim_line;
-use super::defaults::{ROOT, merge_defaults};
 use super::errors::{ConfigErrors, Origin, Report, parent};
 use super::file::ConfigFile;
+use super::merge_defaults::{ROOT, merge_defaults};
 use super::paths::describe_path;
 use super::tls_key::{EmptyTls, read_switch};
 

@@ -9,7 +9,7 @@ use rce_cluster::model::time::MonotonicTime;
 const MAX_MESSAGES: u64 = 4;
 const WINDOW: Duration = Duration::from_secs(300);
 
-struct Window<M> {
+struct TopicWindow<M> {
     began_at: MonotonicTime,
     messages: u64,
     /// The last message beyond the limit.
@@ -17,7 +17,7 @@ struct Window<M> {
 }
 
 /// Holds back the messages beyond the limit. The last of them follows at the end of the window, so the log ends with the true state.
-pub(super) struct FloodLimit<M>(BTreeMap<String, Window<M>>);
+pub(super) struct FloodLimit<M>(BTreeMap<String, TopicWindow<M>>);
 
 impl<M> Default for FloodLimit<M> {
     fn default() -> Self {
@@ -28,7 +28,7 @@ impl<M> Default for FloodLimit<M> {
 impl<M> FloodLimit<M> {
     /// Returns the message if it may be written now.
     pub(super) fn admit(&mut self, topic: String, message: M, now: MonotonicTime) -> Option<M> {
-        let window = self.0.entry(topic).or_insert(Window { began_at: now, messages: 0, held: None });
+        let window = self.0.entry(topic).or_insert(TopicWindow { began_at: now, messages: 0, held: None });
         window.messages += 1;
         if window.messages <= MAX_MESSAGES {
             return Some(message);

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use super::concurrency_limit::ConcurrencyLimit;
 use crate::query::{Probe, ProbeResult};
 
-struct Job {
+struct ProbeJob {
     probe: Probe,
     result: oneshot::Sender<ProbeResult>,
 }
@@ -17,7 +17,7 @@ struct Job {
 /// Starts its task with the first probe, and aborts it when it is dropped.
 pub(super) struct ProbeRunner {
     limit: ConcurrencyLimit,
-    jobs: Option<UnboundedSender<Job>>,
+    jobs: Option<UnboundedSender<ProbeJob>>,
     task: JoinSet<()>,
 }
 
@@ -36,12 +36,12 @@ impl ProbeRunner {
             sender
         });
         let (result, receiver) = oneshot::channel();
-        drop(self.jobs.insert(jobs).send(Job { probe, result }));
+        drop(self.jobs.insert(jobs).send(ProbeJob { probe, result }));
         receiver
     }
 }
 
-async fn run_jobs(mut jobs: UnboundedReceiver<Job>, limit: ConcurrencyLimit) {
+async fn run_jobs(mut jobs: UnboundedReceiver<ProbeJob>, limit: ConcurrencyLimit) {
     let mut running = FuturesUnordered::new();
     loop {
         tokio::select! {
@@ -52,7 +52,7 @@ async fn run_jobs(mut jobs: UnboundedReceiver<Job>, limit: ConcurrencyLimit) {
     }
 }
 
-async fn run_job(Job { probe, mut result }: Job, limit: ConcurrencyLimit) {
+async fn run_job(ProbeJob { probe, mut result }: ProbeJob, limit: ConcurrencyLimit) {
     tokio::select! {
         outcome = limit.run(Box::pin(probe.run())) => drop(result.send(outcome)),
         () = result.closed() => {}

@@ -18,7 +18,7 @@ use rce_cluster::model::time::WallClock;
 /// Number of nodes that one message names.
 const MAX_NODES: usize = 20;
 
-enum Message {
+enum ProblemMessage {
     Event(LoggedEvent),
     Alert(Alert),
     IncidentEnded(Arc<Incident>),
@@ -29,7 +29,7 @@ enum Message {
 pub(super) struct ProblemLog {
     due_alerts: Vec<Alert>,
     open_incidents: BTreeSet<u64>,
-    limit: FloodLimit<Message>,
+    limit: FloodLimit<ProblemMessage>,
 }
 
 impl ProblemLog {
@@ -42,8 +42,9 @@ impl ProblemLog {
             message.write(cluster, clock, Some(suppressed));
         }
 
-        let events = result.history.event_log.list_seen_at(now).into_iter().cloned().map(Message::Event);
-        let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(Message::Alert);
+        let events =
+            result.history.event_log.list_seen_at(now).into_iter().cloned().map(ProblemMessage::Event);
+        let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(ProblemMessage::Alert);
         for message in events.chain(alerts).chain(self.find_ended_incidents(&result.incidents)) {
             let Some(topic) = message.find_topic() else { continue };
             if let Some(message) = self.limit.admit(topic, message, now) {
@@ -76,18 +77,18 @@ impl ProblemLog {
         changed
     }
 
-    fn find_ended_incidents(&mut self, incidents: &[Arc<Incident>]) -> Vec<Message> {
+    fn find_ended_incidents(&mut self, incidents: &[Arc<Incident>]) -> Vec<ProblemMessage> {
         let open =
             incidents.iter().filter(|incident| incident.ended_at.is_none() && incident.first_alert.is_some());
         let open = open.map(|incident| incident.id);
         let before = std::mem::replace(&mut self.open_incidents, open.collect());
         let ended =
             incidents.iter().filter(|incident| incident.ended_at.is_some() && before.contains(&incident.id));
-        ended.cloned().map(Message::IncidentEnded).collect()
+        ended.cloned().map(ProblemMessage::IncidentEnded).collect()
     }
 }
 
-impl Message {
+impl ProblemMessage {
     /// What it is about, for the limit on messages; `None` if it is not logged here.
     fn find_topic(&self) -> Option<String> {
         Some(match self {

@@ -14,7 +14,7 @@ const MAX_SECONDS: f64 = 1800.0;
 
 /// The slots that a node has gained and lost.
 #[derive(Debug, PartialEq, Eq)]
-struct Line {
+struct MovedSlotsLine {
     node: Arc<str>,
     gained: u32,
     lost: u32,
@@ -22,7 +22,7 @@ struct Line {
 
 /// The changes of one node that are not logged yet.
 struct Sum {
-    line: Line,
+    line: MovedSlotsLine,
     logged_at: MonotonicTime,
     changed_at: MonotonicTime,
 }
@@ -34,7 +34,7 @@ pub(super) struct SlotMoveLog(BTreeMap<Arc<str>, Sum>);
 impl SlotMoveLog {
     /// Adds the changes of a poll, and logs what is due.
     pub(super) fn log_changes(&mut self, cluster: &str, changes: &[NodeChange], now: MonotonicTime) {
-        for Line { node, gained, lost } in self.find_due(changes, now) {
+        for MovedSlotsLine { node, gained, lost } in self.find_due(changes, now) {
             tracing::info!(
                 event = log_message::SLOTS_MOVED,
                 cluster,
@@ -46,7 +46,7 @@ impl SlotMoveLog {
         }
     }
 
-    fn find_due(&mut self, changes: &[NodeChange], now: MonotonicTime) -> Vec<Line> {
+    fn find_due(&mut self, changes: &[NodeChange], now: MonotonicTime) -> Vec<MovedSlotsLine> {
         let mut due = Vec::new();
         for NodeChange { node, change, .. } in changes {
             let TopologyChange::SlotsMoved { gained, lost } = *change else { continue };
@@ -57,8 +57,8 @@ impl SlotMoveLog {
                 continue;
             }
 
-            due.push(Line { node: node.clone(), gained, lost });
-            let line = Line { node: node.clone(), gained: 0, lost: 0 };
+            due.push(MovedSlotsLine { node: node.clone(), gained, lost });
+            let line = MovedSlotsLine { node: node.clone(), gained: 0, lost: 0 };
             self.0.insert(node.clone(), Sum { line, logged_at: now, changed_at: now });
         }
 

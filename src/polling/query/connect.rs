@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use super::auth::{Login, list_logins};
 use super::connection::Connection;
 use super::connection_totals::ConnectionTotals;
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::open_files::{classify_out_of_files, create_tcp_socket, create_unix_socket};
 use super::password_command::PasswordCommand;
 use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
@@ -129,7 +129,7 @@ impl Connector {
         let test = async { Some(speaks_tls(connect_any(addresses, deadline).await.ok()?).await) };
         if self.fallback.is_plain()
             && matches!(cause, ErrorCause::TlsPort | ErrorCause::ConnectionClosed)
-            && deadline.run(Step::Connect, test).await == Ok(Some(true))
+            && deadline.run(QueryStep::Connect, test).await == Ok(Some(true))
         {
             self.fallback.switch_to_tls();
         }
@@ -194,7 +194,7 @@ impl Connector {
             }
             (Target::Unix(path), _) => {
                 let connect = async { create_unix_socket()?.connect(path).await };
-                let stream = deadline.run(Step::Connect, connect).await?.map_err(|error| {
+                let stream = deadline.run(QueryStep::Connect, connect).await?.map_err(|error| {
                     let cause = ErrorCause::from_io_error(&error);
                     classify_out_of_files(&error)
                         .unwrap_or_else(|| QueryError::Connect(error.to_string()).with_cause(cause))
@@ -237,7 +237,7 @@ impl Connector {
             }
         };
 
-        let error = match deadline.run(Step::Handshake, handshake).await? {
+        let error = match deadline.run(QueryStep::Handshake, handshake).await? {
             Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
             Err(HandshakeError { reason, expired_at }) => {
                 if expired_at.is_some() {
@@ -271,7 +271,7 @@ impl Connector {
             Ok(Ok(resolved)) => *known = resolved,
             _ if !known.is_empty() => {}
             Ok(Err(error)) => return Err(error.into()),
-            Err(_) => return Err(deadline.missed(Step::Resolve)),
+            Err(_) => return Err(deadline.missed(QueryStep::Resolve)),
         }
 
         let stream = connect_any(known, deadline).await?;
@@ -290,7 +290,7 @@ fn without_tls(stream: TcpStream) -> OpenStream {
 /// Whether a server replies without TLS before the deadline.
 async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
     let Ok(stream) = connect_any(addresses, deadline).await else { return false };
-    deadline.run(Step::FirstReply, speaks_resp(stream)).await == Ok(true)
+    deadline.run(QueryStep::FirstReply, speaks_resp(stream)).await == Ok(true)
 }
 
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets
@@ -322,7 +322,7 @@ async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<Tcp
     }
 
     if deadline.remaining().is_zero() {
-        return Err(deadline.missed(Step::Connect));
+        return Err(deadline.missed(QueryStep::Connect));
     }
     Err(QueryError::Connect(errors.join("; ")).with_cause(cause))
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
@@ -235,7 +235,8 @@ impl Connection {
 
         let sent_at = system_clock::now();
         let sent = Instant::now();
-        let replies = deadline.run(Step::FirstReply, reader.exchange(&request.bytes, request.len())).await;
+        let replies =
+            deadline.run(QueryStep::FirstReply, reader.exchange(&request.bytes, request.len())).await;
         let response_time = reader.first_byte_at.map(|at| at.saturating_duration_since(sent));
 
         let reason = match replies {
@@ -247,7 +248,7 @@ impl Connection {
                 return Ok((replies, Timing { sent_at, response_time, duration: sent.elapsed() }));
             }
             Ok(None) => disconnect_reason(&reader.received, request.has_password()),
-            Err(_) if response_time.is_some() => deadline.missed(Step::FurtherReplies),
+            Err(_) if response_time.is_some() => deadline.missed(QueryStep::FurtherReplies),
             Err(error) => error,
         };
         Err(QueryFailure { reason, response_time })

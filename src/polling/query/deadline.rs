@@ -8,7 +8,7 @@ use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 
 /// A step of a query at which its time can run out.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Step {
+pub(super) enum QueryStep {
     PasswordCommand,
     Resolve,
     Connect,
@@ -39,21 +39,21 @@ impl Deadline {
     /// Returns the result of `work`, or the timeout error of this `step`.
     pub(super) async fn run<T>(
         self,
-        step: Step,
+        step: QueryStep,
         work: impl Future<Output = T>,
     ) -> Result<T, ClassifiedError> {
         timeout_at(self.at.into(), work).await.map_err(|_| self.missed(step))
     }
 
     /// The timeout error.
-    pub(super) fn missed(self, step: Step) -> ClassifiedError {
+    pub(super) fn missed(self, step: QueryStep) -> ClassifiedError {
         let (during, cause) = match step {
-            Step::PasswordCommand => ("waiting for password_command", ErrorCause::Other),
-            Step::Resolve => ("resolving the host name", ErrorCause::Other),
-            Step::Connect => ("connecting", ErrorCause::ConnectTimeout),
-            Step::Handshake => ("performing the TLS handshake", ErrorCause::HandshakeTimeout),
-            Step::FirstReply => ("waiting for replies", ErrorCause::ReplyTimeout),
-            Step::FurtherReplies => ("reading replies", ErrorCause::Other),
+            QueryStep::PasswordCommand => ("waiting for password_command", ErrorCause::Other),
+            QueryStep::Resolve => ("resolving the host name", ErrorCause::Other),
+            QueryStep::Connect => ("connecting", ErrorCause::ConnectTimeout),
+            QueryStep::Handshake => ("performing the TLS handshake", ErrorCause::HandshakeTimeout),
+            QueryStep::FirstReply => ("waiting for replies", ErrorCause::ReplyTimeout),
+            QueryStep::FurtherReplies => ("reading replies", ErrorCause::Other),
         };
         QueryError::Timeout { during, after_ms: self.timeout.as_millis() as u64 }.with_cause(cause)
     }

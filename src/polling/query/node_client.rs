@@ -11,7 +11,7 @@ use super::auth::Login;
 use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::key_count::KeyCountError;
 use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
@@ -286,7 +286,7 @@ impl NodeClient {
                 if self.connector.may_be_wrong_seed(&self.target) =>
             {
                 let test = self.connector.identify_seed(&self.target, &self.addresses, deadline);
-                if let Ok(Some(found)) = deadline.run(Step::Connect, test).await {
+                if let Ok(Some(found)) = deadline.run(QueryStep::Connect, test).await {
                     *reason = found;
                 }
             }

@@ -41,13 +41,13 @@ pub(crate) struct RoundTrip {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Outcome {
+enum RequestState {
     Pending,
     Failed,
     Replied(RoundTrip),
 }
 
-impl Outcome {
+impl RequestState {
     fn to_round_trip(self) -> Option<RoundTrip> {
         if let Self::Replied(trip) = self { Some(trip) } else { None }
     }
@@ -64,7 +64,7 @@ pub(crate) struct PingId {
 #[derive(Debug)]
 struct FurtherPing {
     id: PingId,
-    outcome: Outcome,
+    state: RequestState,
 }
 
 /// A wait whose scope is not decided yet.
@@ -79,7 +79,7 @@ pub(crate) struct OpenWait {
     /// The look before the last. Only this look proves that a reply was missing, because the exporter may have paused since.
     certain_at: MonotonicTime,
     /// The request on the connection of the polls.
-    first: Outcome,
+    first: RequestState,
     /// Whether the connection of the polls was lost during the wait.
     was_disconnected: bool,
     further: Vec<FurtherPing>,
@@ -94,7 +94,7 @@ impl OpenWait {
             path,
             looked_at: start,
             certain_at: start,
-            first: Outcome::Pending,
+            first: RequestState::Pending,
             was_disconnected: false,
             further: Vec::new(),
             have_others_replied: false,
@@ -102,7 +102,7 @@ impl OpenWait {
     }
 
     pub(super) fn is_first_pending(&self) -> bool {
-        self.first == Outcome::Pending
+        self.first == RequestState::Pending
     }
 
     pub(crate) fn has_reply(&self) -> bool {
@@ -116,14 +116,14 @@ impl OpenWait {
 
     /// Adds the reply on the connection of the polls, or the loss of that connection.
     pub(super) fn end_first(&mut self, replied_at: Option<MonotonicTime>) {
-        if matches!(self.first, Outcome::Replied(_)) {
+        if matches!(self.first, RequestState::Replied(_)) {
             return;
         }
 
         if let Some(replied_at) = replied_at {
-            self.first = Outcome::Replied(RoundTrip { sent_at: self.wait.start, replied_at });
+            self.first = RequestState::Replied(RoundTrip { sent_at: self.wait.start, replied_at });
         } else {
-            self.first = Outcome::Failed;
+            self.first = RequestState::Failed;
             self.was_disconnected = true;
         }
     }
@@ -158,14 +158,14 @@ impl OpenWait {
 
     pub(crate) fn start_further_ping(&mut self, started_at: MonotonicTime) -> PingId {
         let id = PingId { started_at };
-        self.further.push(FurtherPing { id, outcome: Outcome::Pending });
+        self.further.push(FurtherPing { id, state: RequestState::Pending });
         id
     }
 
     /// Adds the reply to a further PING, or its failure. A PING that belongs to an earlier wait is ignored.
     pub(crate) fn end_further_ping(&mut self, id: PingId, trip: Option<RoundTrip>) {
         if let Some(ping) = self.further.iter_mut().find(|ping| ping.id == id) {
-            ping.outcome = trip.map_or(Outcome::Failed, Outcome::Replied);
+            ping.state = trip.map_or(RequestState::Failed, RequestState::Replied);
         }
     }
 
@@ -199,7 +199,7 @@ impl OpenWait {
             return Some(Scope::OneConnection);
         }
 
-        let has_failure = self.further.iter().any(|ping| ping.outcome == Outcome::Failed);
+        let has_failure = self.further.iter().any(|ping| ping.state == RequestState::Failed);
         if self.have_replies_come_together() {
             let were_all_sent = !has_failure && self.list_replies().all(|trip| trip.sent_at <= self.wait.end);
             if were_all_sent && self.have_others_replied {
@@ -223,21 +223,21 @@ impl OpenWait {
     }
 
     fn has_pending_request(&self) -> bool {
-        self.list_outcomes().any(|outcome| outcome == Outcome::Pending)
+        self.list_states().any(|state| state == RequestState::Pending)
     }
 
-    fn list_outcomes(&self) -> impl Iterator<Item = Outcome> {
-        std::iter::once(self.first).chain(self.further.iter().map(|ping| ping.outcome))
+    fn list_states(&self) -> impl Iterator<Item = RequestState> {
+        std::iter::once(self.first).chain(self.further.iter().map(|ping| ping.state))
     }
 
     fn list_replies(&self) -> impl Iterator<Item = RoundTrip> {
-        self.list_outcomes().filter_map(Outcome::to_round_trip)
+        self.list_states().filter_map(RequestState::to_round_trip)
     }
 
     /// Whether the node has served one of the early PINGs at once.
     fn has_prompt_reply(&self) -> bool {
         for ping in self.further.iter().take(EARLY_PINGS) {
-            let Outcome::Replied(trip) = ping.outcome else { continue };
+            let RequestState::Replied(trip) = ping.state else { continue };
             // A new connection may have spent the stall in its TLS handshake. Then the time before sending counts, too.
             let was_sent_in_time = trip.sent_at <= self.wait.end && !self.was_disconnected;
             let since = if was_sent_in_time { trip.sent_at } else { ping.id.started_at };
@@ -262,12 +262,12 @@ impl OpenWait {
         if let Some(late_ping) = self.further.get(EARLY_PINGS)
             && self.has_waited(late_ping, DELAYS[EARLY_PINGS])
         {
-            let Outcome::Replied(late_reply) = late_ping.outcome else { return false };
-            let replies = sort_replies(self.list_outcomes());
+            let RequestState::Replied(late_reply) = late_ping.state else { return false };
+            let replies = sort_replies(self.list_states());
             return replies.windows(3).any(|group| are_together(group) && group.contains(&late_reply));
         }
 
-        let early_replies = sort_replies(self.list_outcomes().take(1 + EARLY_PINGS));
+        let early_replies = sort_replies(self.list_states().take(1 + EARLY_PINGS));
         let needed = if self.measure_delay() < FIRST_REPETITIONS { 3 } else { 2 };
         early_replies.windows(needed).any(are_together)
     }
@@ -279,8 +279,8 @@ impl OpenWait {
 }
 
 /// The replies to these requests, in the order of their arrival.
-fn sort_replies(requests: impl Iterator<Item = Outcome>) -> Vec<RoundTrip> {
-    requests.filter_map(Outcome::to_round_trip).sorted_by_key(|trip| trip.replied_at).collect_vec()
+fn sort_replies(requests: impl Iterator<Item = RequestState>) -> Vec<RoundTrip> {
+    requests.filter_map(RequestState::to_round_trip).sorted_by_key(|trip| trip.replied_at).collect_vec()
 }
 
 /// Whether several replies, in the order of their arrival, came at nearly the same instant.

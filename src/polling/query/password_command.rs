@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use crate::config::{PasswordProgram, decode_secret};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::errors::{ClassifiedError, QueryError};
@@ -67,7 +67,7 @@ impl PasswordCommand {
         &self,
         deadline: Deadline,
     ) -> Result<(SecretString, Instant), ClassifiedError> {
-        deadline.run(Step::PasswordCommand, self.await_password()).await?
+        deadline.run(QueryStep::PasswordCommand, self.await_password()).await?
     }
 
     /// The same without a deadline. The program has a timeout of its own.

@@ -10,9 +10,9 @@ use secrecy::SecretString;
 
 use super::auth::{Login, check_auth};
 use super::connect::Connector;
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::disconnect_reason::disconnect_reason;
-use super::limited_stream::{LimitedStream, Recording};
+use super::probe_stream::{ProbeStream, Recording};
 use super::request::{command, shorten_error};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::address::Target;
@@ -68,8 +68,9 @@ impl Probe {
         let deadline = Deadline::after(started, self.connector.timeout);
         let (stream, ..) = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?;
         let recording = Arc::new(Mutex::default());
-        let stream = LimitedStream::new(stream, Arc::clone(&recording));
-        let has_reply = deadline.run(Step::FirstReply, log_in_and_send(stream, login, self.command)).await;
+        let stream = ProbeStream::new(stream, Arc::clone(&recording));
+        let has_reply =
+            deadline.run(QueryStep::FirstReply, log_in_and_send(stream, login, self.command)).await;
         let duration = started.elapsed();
 
         let recording = std::mem::take(&mut *recording.lock().unwrap_or_else(PoisonError::into_inner));
@@ -90,7 +91,7 @@ impl Probe {
 }
 
 /// Returns whether the login succeeded and the command got any reply.
-async fn log_in_and_send(stream: LimitedStream, login: Option<&Login>, id: CommandId) -> bool {
+async fn log_in_and_send(stream: ProbeStream, login: Option<&Login>, id: CommandId) -> bool {
     // The exporter's user may not run CLIENT SETINFO, and the server would log each attempt.
     let mut settings = RedisConnectionInfo::default().set_skip_set_lib_name();
     if let Some(login) = login {
@@ -152,7 +153,7 @@ mod tests {
     async fn probe(bytes: Vec<u8>) -> Option<&'static str> {
         let (client, mut server) = tokio::io::duplex(1024);
         let recording = Arc::new(Mutex::default());
-        let stream = LimitedStream::new(Box::new(client), Arc::clone(&recording));
+        let stream = ProbeStream::new(Box::new(client), Arc::clone(&recording));
         tokio::spawn(async move {
             tokio::io::AsyncReadExt::read_u8(&mut server).await?;
             server.write_all(&bytes).await

@@ -30,7 +30,7 @@ pub struct TlsClient {
     settings: Tls,
     /// Host names of the seeds, one of which the certificate of a node may have if the node is connected to by address.
     seed_names: Vec<ServerName<'static>>,
-    loaded: Mutex<Option<(WatchedFiles, Loaded)>>,
+    loaded: Mutex<Option<(WatchedFiles, LoadedTlsFiles)>>,
 }
 
 /// Why a handshake failed.
@@ -49,7 +49,7 @@ impl From<ClassifiedError> for HandshakeError {
 
 /// What was made of the files.
 #[derive(Clone, Debug)]
-struct Loaded {
+struct LoadedTlsFiles {
     config: Arc<ClientConfig>,
     /// When the exporter's own certificate expires.
     exporter_end: Option<WallTime>,
@@ -77,7 +77,7 @@ impl TlsClient {
             )))
         })?;
 
-        let Loaded { config, exporter_end } = self.load()?;
+        let LoadedTlsFiles { config, exporter_end } = self.load()?;
         let stream = TlsConnector::from(config).connect(name, stream).await;
         let stream = stream.map_err(|error| HandshakeError {
             reason: classify_handshake_error(&error),
@@ -89,7 +89,7 @@ impl TlsClient {
         Ok((stream, CertificateExpiry { server, exporter: exporter_end }))
     }
 
-    fn load(&self) -> Result<Loaded, ClassifiedError> {
+    fn load(&self) -> Result<LoadedTlsFiles, ClassifiedError> {
         let Tls { ca_file, cert_file, key_file, .. } = &self.settings;
         let mut watched_files = WatchedFiles::default();
         for file in [ca_file, cert_file, key_file].into_iter().flatten() {
@@ -111,7 +111,7 @@ impl TlsClient {
         let own = cert_file.as_deref().and_then(|file| certificates(file).ok());
         let exporter_end = own.and_then(|chain| not_after(chain.first()?));
 
-        let loaded = Loaded { config, exporter_end };
+        let loaded = LoadedTlsFiles { config, exporter_end };
         *cache = Some((watched_files, loaded.clone()));
         Ok(loaded)
     }

@@ -14,7 +14,7 @@ use rce_cluster::model::reply::{DecodeError, Reply, ReplyDecoder};
 /// Bytes that a node may send to a probe.
 const SIZE_LIMIT: usize = 64 << 10;
 
-/// What a [`LimitedStream`] has read.
+/// What a [`ProbeStream`] has read.
 #[derive(Default)]
 pub(super) struct Recording {
     pub(super) received: Received,
@@ -22,13 +22,13 @@ pub(super) struct Recording {
 }
 
 /// Ends with an error as soon as a node sends too much, or something else than RESP2.
-pub(super) struct LimitedStream {
+pub(super) struct ProbeStream {
     stream: Box<dyn ByteStream>,
     decoder: ReplyDecoder,
     recording: Arc<Mutex<Recording>>,
 }
 
-impl LimitedStream {
+impl ProbeStream {
     pub(super) fn new(stream: Box<dyn ByteStream>, recording: Arc<Mutex<Recording>>) -> Self {
         Self { stream, decoder: ReplyDecoder::new(SIZE_LIMIT), recording }
     }
@@ -47,7 +47,7 @@ impl Recording {
     }
 }
 
-impl AsyncRead for LimitedStream {
+impl AsyncRead for ProbeStream {
     fn poll_read(
         self: Pin<&mut Self>,
         task: &mut Context<'_>,
@@ -74,7 +74,7 @@ impl AsyncRead for LimitedStream {
 }
 
 /// Errors of writes are ignored. A server that refuses a connection sends the reason and closes, and the reason is still to be read.
-impl AsyncWrite for LimitedStream {
+impl AsyncWrite for ProbeStream {
     fn poll_write(mut self: Pin<&mut Self>, task: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(task, bytes).map(|result| result.or(Ok(bytes.len())))
     }

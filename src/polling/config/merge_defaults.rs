@@ -1,4 +1,4 @@
-//! Merges `defaults` and each cluster.
+//! Merges the section `defaults` of the configuration into each cluster.
 
 use config::{ConfigError, Map, Value, ValueKind};
 
