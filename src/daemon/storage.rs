@@ -26,7 +26,7 @@ use rce_cluster::model::log_message;
 use rce_polling::config::Cluster;
 use rce_polling::exporter_metrics::ClusterCounters;
 pub(crate) use saver::Saver;
-use worker::{Job, Loaded};
+use worker::{LoadedState, StorageJob};
 
 /// How the name of a state file ends.
 pub const STATE_ENDING: &str = ".state.json";
@@ -40,7 +40,7 @@ const TIME_PER_FILE: Duration = Duration::from_millis(50);
 /// A directory with state files, and the thread that uses it. The thread ends when this and all its savers are dropped.
 pub(crate) struct Storage {
     directory: PathBuf,
-    jobs: mpsc::Sender<Job>,
+    jobs: mpsc::Sender<StorageJob>,
 }
 
 impl Storage {
@@ -60,7 +60,7 @@ impl Storage {
         configured: &[Arc<Cluster>],
     ) -> BTreeMap<Arc<str>, History> {
         if !clusters.is_empty() {
-            drop(self.jobs.send(Job::ListFiles(configured.to_vec())));
+            drop(self.jobs.send(StorageJob::ListFiles(configured.to_vec())));
         }
         let limit = TIMEOUT + TIME_PER_FILE * clusters.len() as u32;
         let loaded = join_all(clusters.iter().map(|cluster| self.load_one(cluster, limit))).await;
@@ -69,7 +69,7 @@ impl Storage {
 
     async fn load_one(&self, cluster: &Arc<Cluster>, limit: Duration) -> Option<(Arc<str>, History)> {
         let (reply, replied) = oneshot::channel();
-        self.jobs.send(Job::Load(Arc::clone(cluster), reply)).ok()?;
+        self.jobs.send(StorageJob::Load(Arc::clone(cluster), reply)).ok()?;
         let name = &*cluster.name;
         let Ok(loaded) = timeout(limit, replied).await else {
             let error = FileError::Hangs;
@@ -77,7 +77,7 @@ impl Storage {
             return None;
         };
 
-        let Loaded { history, saved_at, former_file, .. } = *loaded.ok()?;
+        let LoadedState { history, saved_at, former_file, .. } = *loaded.ok()?;
         let file = former_file.map(|path| path.display().to_string());
         let saved_at = saved_at.to_rfc3339();
         tracing::info!(event = log_message::STATE_READ, cluster = name, saved_at, file, "state file read");
@@ -92,7 +92,7 @@ impl Storage {
     /// Waits until all states that were handed over are saved.
     pub(crate) async fn flush(self) {
         let (reply, replied) = oneshot::channel();
-        if self.jobs.send(Job::Flush(reply)).is_ok() && timeout(TIMEOUT, replied).await.is_err() {
+        if self.jobs.send(StorageJob::Flush(reply)).is_ok() && timeout(TIMEOUT, replied).await.is_err() {
             let error = FileError::Hangs;
             tracing::warn!(event = log_message::STATE_SAVE_FAILED, %error, "stopping without the last saves");
         }

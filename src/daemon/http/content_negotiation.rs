@@ -7,7 +7,7 @@ use rce_output::metrics::ExpositionFormat;
 /// The format of `/metrics` for this client. OpenMetrics if it names that and prefers nothing else, otherwise text, even if
 /// it accepts neither: a scraper can use text better than an error 406.
 pub(super) fn metrics_format(headers: &HeaderMap) -> ExpositionFormat {
-    let accept = Accepted::parse(headers, header::ACCEPT);
+    let accept = AcceptHeader::parse(headers, header::ACCEPT);
     let openmetrics = accept.quality(&["application/openmetrics-text", "application/*"], "1.0.0");
     // Browsers and curl send `*/*`: people read text more easily.
     let classic = accept.quality(&["text/plain", "text/*", "*/*"], "0.0.4");
@@ -17,20 +17,20 @@ pub(super) fn metrics_format(headers: &HeaderMap) -> ExpositionFormat {
 
 /// Whether this client prefers HTML to Markdown: browsers name it, `curl` and scripts do not.
 pub(super) fn prefers_html(headers: &HeaderMap) -> bool {
-    let accept = Accepted::parse(headers, header::ACCEPT);
+    let accept = AcceptHeader::parse(headers, header::ACCEPT);
     let text = accept.quality(&["text/markdown"], "").max(accept.quality(&["text/plain"], ""));
     accept.quality(&["text/html"], "") > text
 }
 
 /// Whether this client prefers plain text to JSON. Without a header it gets JSON.
 pub(super) fn prefers_text(headers: &HeaderMap) -> bool {
-    let accept = Accepted::parse(headers, header::ACCEPT);
+    let accept = AcceptHeader::parse(headers, header::ACCEPT);
     accept.quality(&["text/plain"], "") > accept.quality(&["application/json"], "")
 }
 
 /// Whether this client accepts gzip, and does not prefer uncompressed responses.
 pub(super) fn accepts_gzip(headers: &HeaderMap) -> bool {
-    let accept = Accepted::parse(headers, header::ACCEPT_ENCODING);
+    let accept = AcceptHeader::parse(headers, header::ACCEPT_ENCODING);
     let gzip = accept.quality(&["gzip", "x-gzip", "*"], "");
     gzip > 0.0 && gzip >= accept.quality(&["identity"], "")
 }
@@ -63,9 +63,9 @@ impl<'a> Range<'a> {
 }
 
 /// The items of all values of a header, which mean the same as one list (RFC 9110 §5.3).
-struct Accepted<'a>(Vec<Range<'a>>);
+struct AcceptHeader<'a>(Vec<Range<'a>>);
 
-impl<'a> Accepted<'a> {
+impl<'a> AcceptHeader<'a> {
     fn parse(headers: &'a HeaderMap, name: HeaderName) -> Self {
         let values = headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
         Self(values.flat_map(|value| split(value, ',')).filter_map(Range::parse).collect())

@@ -11,7 +11,7 @@ use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::{Export, Scrape};
-use directory::{ExportedFile, Record};
+use directory::{ExportRecord, ExportedFile};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
 use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId};
@@ -46,7 +46,7 @@ pub fn export(
     shipped: &[(&str, &str)],
 ) -> anyhow::Result<String> {
     let directory = &command.directory;
-    let record = Record::read(directory)?;
+    let record = ExportRecord::read(directory)?;
     let earlier =
         EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
     let options = earlier.complete(record.options.clone()).with_changes(command, config);

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::restart_after_panic::{Start, Supervisor};
+use super::restart_after_panic::{LoopStart, Supervisor};
 use crate::http::ServedCluster;
 use crate::storage::Storage;
 use rce_analysis::history::History;
@@ -27,7 +27,7 @@ type Publisher = Arc<watch::Sender<Option<Arc<PollResult>>>>;
 #[derive(Default)]
 struct StoppedLoop {
     publisher: Publisher,
-    start: Start,
+    start: LoopStart,
 }
 
 /// The running poll loops, by name of the cluster.
@@ -144,7 +144,7 @@ impl PollLoops {
 
         let mut restored = BTreeMap::new();
         for (name, history) in storage.load(&Vec::from_iter(new), &config.clusters).await {
-            let start = Start { history, is_restored: true };
+            let start = LoopStart { history, is_restored: true };
             restored.insert(name, StoppedLoop { publisher: Publisher::default(), start });
         }
         restored
@@ -185,7 +185,7 @@ impl PollLoops {
         for (name, running) in loops {
             match running.task.await {
                 Ok(history) => {
-                    let start = Start { history, is_restored: false };
+                    let start = LoopStart { history, is_restored: false };
                     let publisher = running.supervisor.publisher;
                     stopped.insert(Arc::clone(&name), StoppedLoop { publisher, start });
                 }

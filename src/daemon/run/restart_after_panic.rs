@@ -42,7 +42,7 @@ pub(super) struct Supervisor {
 
 /// What a poll loop begins with.
 #[derive(Default)]
-pub(super) struct Start {
+pub(super) struct LoopStart {
     pub(super) history: History,
     /// Whether the history comes from a state file.
     pub(super) is_restored: bool,
@@ -56,7 +56,7 @@ impl Supervisor {
     /// restart of the exporter would bring the cause back.
     pub(super) async fn run(
         self,
-        Start { mut history, mut is_restored }: Start,
+        LoopStart { mut history, mut is_restored }: LoopStart,
         mut saver: Option<Saver>,
         stop: watch::Receiver<bool>,
     ) -> History {

@@ -3,9 +3,9 @@
 use std::sync::{Arc, mpsc};
 
 use super::file::FileError;
-use super::schedule::{Action, Facts, SaveSchedule};
+use super::schedule::{Facts, SaveAction, SaveSchedule};
 use super::status::SaveStatus;
-use super::worker::Job;
+use super::worker::StorageJob;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_polling::config::Cluster;
@@ -16,14 +16,14 @@ pub(crate) struct Saver {
     cluster: Arc<Cluster>,
     schedule: SaveSchedule,
     status: Arc<SaveStatus>,
-    jobs: mpsc::Sender<Job>,
+    jobs: mpsc::Sender<StorageJob>,
 }
 
 impl Saver {
     pub(super) fn new(
         cluster: Arc<Cluster>,
         counters: Arc<ClusterCounters>,
-        jobs: mpsc::Sender<Job>,
+        jobs: mpsc::Sender<StorageJob>,
     ) -> Self {
         let status = Arc::new(SaveStatus::new(Arc::clone(&cluster.name), counters));
         Self { cluster, schedule: SaveSchedule::default(), status, jobs }
@@ -34,9 +34,9 @@ impl Saver {
         let now = result.view.polled_at;
         let facts = Facts::new(&result.history, &result.alerts, &result.incidents);
         match self.schedule.decide(now, result.interval, &facts, self.status.outcome()) {
-            Action::Save if self.save(history) => self.schedule.record_save(now, facts),
-            Action::ReportHang => self.status.report_failure(FileError::Hangs),
-            Action::Save | Action::Wait => {}
+            SaveAction::Save if self.save(history) => self.schedule.record_save(now, facts),
+            SaveAction::ReportHang => self.status.report_failure(FileError::Hangs),
+            SaveAction::Save | SaveAction::Wait => {}
         }
     }
 
@@ -44,7 +44,7 @@ impl Saver {
     pub(crate) fn save(&self, history: &History) -> bool {
         let Some(state) = history.to_state(&self.cluster.seeds) else { return false };
         self.status.start();
-        if self.jobs.send(Job::Save(Arc::clone(&self.status), Box::new(state))).is_err() {
+        if self.jobs.send(StorageJob::Save(Arc::clone(&self.status), Box::new(state))).is_err() {
             self.status.fail("the thread for state files does not run");
         }
         true
@@ -53,12 +53,12 @@ impl Saver {
     /// Sets the file aside because its state makes polls panic.
     pub(crate) fn reject_file(&mut self) {
         self.schedule = SaveSchedule::default();
-        drop(self.jobs.send(Job::Reject(Arc::clone(&self.cluster.name))));
+        drop(self.jobs.send(StorageJob::Reject(Arc::clone(&self.cluster.name))));
     }
 }
 
 impl Drop for Saver {
     fn drop(&mut self) {
-        drop(self.jobs.send(Job::Close(Arc::clone(&self.cluster.name))));
+        drop(self.jobs.send(StorageJob::Close(Arc::clone(&self.cluster.name))));
     }
 }

@@ -34,7 +34,7 @@ const MAX_SAVE_TIME: Duration = Duration::from_secs(30);
 
 /// How the last save has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum SaveOutcome {
     Running,
     Saved,
     Failed,
@@ -42,7 +42,7 @@ pub(super) enum Outcome {
 
 /// What to do after a poll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum SaveAction {
     Wait,
     Save,
     /// Report that the last save does not end.
@@ -109,30 +109,30 @@ impl SaveSchedule {
         now: MonotonicTime,
         interval: Duration,
         facts: &Facts,
-        outcome: Outcome,
-    ) -> Action {
-        let Some((saved_at, saved)) = &self.last else { return Action::Save };
-        if matches!(outcome, Outcome::Running) {
+        outcome: SaveOutcome,
+    ) -> SaveAction {
+        let Some((saved_at, saved)) = &self.last else { return SaveAction::Save };
+        if matches!(outcome, SaveOutcome::Running) {
             if now.duration_since(self.waiting_since) < MAX_SAVE_TIME {
-                return Action::Wait;
+                return SaveAction::Wait;
             }
             self.waiting_since = now;
-            return Action::ReportHang;
+            return SaveAction::ReportHang;
         }
 
         let age = now.duration_since(*saved_at);
         if age < facts.min_pause() {
-            return Action::Wait;
+            return SaveAction::Wait;
         }
         if facts.has_failures && age >= PAUSE_DURING_HARM {
-            return Action::Save;
+            return SaveAction::Save;
         }
-        if matches!(outcome, Outcome::Failed) {
-            return Action::Save;
+        if matches!(outcome, SaveOutcome::Failed) {
+            return SaveAction::Save;
         }
 
         let is_too_old_at_next_poll = age + interval > MAX_PAUSE;
-        if is_too_old_at_next_poll || facts.differ_from(saved) { Action::Save } else { Action::Wait }
+        if is_too_old_at_next_poll || facts.differ_from(saved) { SaveAction::Save } else { SaveAction::Wait }
     }
 
     /// Records that the save of the poll at `now` has begun.
@@ -171,8 +171,8 @@ mod tests {
 
     /// Polls once a second for 400 s. `change` gets the second before each poll. Returns the seconds with this action.
     fn run(
-        wanted: Action,
-        outcome: impl Fn(u64) -> Outcome,
+        wanted: SaveAction,
+        outcome: impl Fn(u64) -> SaveOutcome,
         change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>),
     ) -> Vec<u64> {
         let (mut schedule, mut history, mut alerts) = <(SaveSchedule, HistorySummary, Vec<Alert>)>::default();
@@ -183,7 +183,7 @@ mod tests {
             let now = MonotonicTime::from_seconds(second as f64);
             let facts = Facts::new(&history, &alerts, &[]);
             let action = schedule.decide(now, Duration::from_secs(1), &facts, outcome(second));
-            if action == Action::Save {
+            if action == SaveAction::Save {
                 schedule.record_save(now, facts);
             }
             seconds.extend((action == wanted).then_some(second));
@@ -192,7 +192,7 @@ mod tests {
     }
 
     fn saves(change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>)) -> Vec<u64> {
-        run(Action::Save, |_| Outcome::Saved, change)
+        run(SaveAction::Save, |_| SaveOutcome::Saved, change)
     }
 
     type Change = fn(&mut HistorySummary, &mut Vec<Alert>);
@@ -258,8 +258,8 @@ mod tests {
         schedule.record_save(MonotonicTime::default(), facts.clone());
         let actions = [14.0, 15.0]
             .map(MonotonicTime::from_seconds)
-            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, Outcome::Saved));
-        assert_eq!(actions, [Action::Wait, Action::Save]);
+            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, SaveOutcome::Saved));
+        assert_eq!(actions, [SaveAction::Wait, SaveAction::Save]);
     }
 
     #[test]
@@ -282,16 +282,16 @@ mod tests {
 
     #[test]
     fn repeats_a_failed_save_without_a_change() {
-        let outcome = |second| if second <= 12 { Outcome::Failed } else { Outcome::Saved };
-        assert_eq!(run(Action::Save, outcome, |_, _, _| {}), [0, 5, 10, 190, 370]);
+        let outcome = |second| if second <= 12 { SaveOutcome::Failed } else { SaveOutcome::Saved };
+        assert_eq!(run(SaveAction::Save, outcome, |_, _, _| {}), [0, 5, 10, 190, 370]);
     }
 
     #[test]
     fn reports_a_save_that_hangs_and_saves_the_change_afterwards() {
-        let outcome = |second| if second < 100 { Outcome::Running } else { Outcome::Saved };
+        let outcome = |second| if second < 100 { SaveOutcome::Running } else { SaveOutcome::Saved };
         let change =
             |second, history: &mut _, _: &mut _| set_keys(history, 0, if second < 9 { 1000 } else { 0 });
-        assert_eq!(run(Action::ReportHang, outcome, change), [30, 60, 90]);
-        assert_eq!(run(Action::Save, outcome, change), [0, 100, 280]);
+        assert_eq!(run(SaveAction::ReportHang, outcome, change), [30, 60, 90]);
+        assert_eq!(run(SaveAction::Save, outcome, change), [0, 100, 280]);
     }
 }

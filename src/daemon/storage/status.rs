@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::schedule::Outcome;
+use super::schedule::SaveOutcome;
 use rce_cluster::model::log_message;
 use rce_polling::exporter_metrics::ClusterCounters;
 
@@ -15,26 +15,27 @@ pub(super) struct SaveStatus {
 }
 
 struct LastSave {
-    outcome: Outcome,
+    outcome: SaveOutcome,
     /// The error that was logged last, until a save succeeds.
     error: Option<String>,
 }
 
 impl SaveStatus {
     pub(super) fn new(cluster: Arc<str>, counters: Arc<ClusterCounters>) -> Self {
-        Self { cluster, counters, last: Mutex::new(LastSave { outcome: Outcome::Saved, error: None }) }
+        Self { cluster, counters, last: Mutex::new(LastSave { outcome: SaveOutcome::Saved, error: None }) }
     }
 
-    pub(super) fn outcome(&self) -> Outcome {
+    pub(super) fn outcome(&self) -> SaveOutcome {
         self.last().outcome
     }
 
     pub(super) fn start(&self) {
-        self.last().outcome = Outcome::Running;
+        self.last().outcome = SaveOutcome::Running;
     }
 
     pub(super) fn succeed(&self) {
-        let before = std::mem::replace(&mut *self.last(), LastSave { outcome: Outcome::Saved, error: None });
+        let before =
+            std::mem::replace(&mut *self.last(), LastSave { outcome: SaveOutcome::Saved, error: None });
         if before.error.is_some() {
             tracing::info!(event = log_message::STATE_SAVED, cluster = &*self.cluster, "state saved again");
         }
@@ -43,7 +44,7 @@ impl SaveStatus {
 
     pub(super) fn fail(&self, error: impl Display) {
         self.report_failure(error);
-        self.last().outcome = Outcome::Failed;
+        self.last().outcome = SaveOutcome::Failed;
     }
 
     /// Counts and logs a failure, also of a save that still runs.

@@ -19,11 +19,11 @@ use rce_polling::config::Cluster;
 use rce_polling::system_clock::now;
 
 /// What the thread is to do. The queue stays short, because a poll loop hands over no state while its last one waits.
-pub(super) enum Job {
+pub(super) enum StorageJob {
     /// Reads which cluster each file is about, for the loads that follow. It gets all configured clusters.
     ListFiles(Vec<Arc<Cluster>>),
     /// Reads the state of a cluster, and replies with it if there is one.
-    Load(Arc<Cluster>, oneshot::Sender<Box<Loaded>>),
+    Load(Arc<Cluster>, oneshot::Sender<Box<LoadedState>>),
     Save(Arc<SaveStatus>, Box<SavedState>),
     /// Sets aside the file of a cluster whose state makes polls panic.
     Reject(Arc<str>),
@@ -34,7 +34,7 @@ pub(super) enum Job {
 }
 
 /// The history that a state file has.
-pub(super) struct Loaded {
+pub(super) struct LoadedState {
     pub(super) history: History,
     pub(super) saved_at: WallTime,
     /// The file, if it has an earlier name of the cluster.
@@ -42,7 +42,7 @@ pub(super) struct Loaded {
     node_ids: Vec<NodeId>,
 }
 
-impl Loaded {
+impl LoadedState {
     fn new(
         cluster: &Cluster,
         (state, saved_at): (SavedState, WallTime),
@@ -55,7 +55,7 @@ impl Loaded {
     }
 }
 
-struct Worker {
+struct StorageWorker {
     directory: PathBuf,
     files: BTreeMap<Arc<str>, StateFile>,
     known_files: KnownFiles,
@@ -64,9 +64,9 @@ struct Worker {
 }
 
 /// Starts the thread. If the system refuses, no job can be sent.
-pub(super) fn start(directory: PathBuf) -> mpsc::Sender<Job> {
+pub(super) fn start(directory: PathBuf) -> mpsc::Sender<StorageJob> {
     let (sender, jobs) = mpsc::channel();
-    let mut worker = Worker {
+    let mut worker = StorageWorker {
         directory,
         files: BTreeMap::new(),
         known_files: KnownFiles::default(),
@@ -84,14 +84,14 @@ pub(super) fn start(directory: PathBuf) -> mpsc::Sender<Job> {
     sender
 }
 
-impl Worker {
-    fn run(&mut self, job: Job) {
+impl StorageWorker {
+    fn run(&mut self, job: StorageJob) {
         match job {
-            Job::ListFiles(configured) => {
+            StorageJob::ListFiles(configured) => {
                 self.known_files =
                     catch_panic(|| KnownFiles::read(&self.directory, &configured)).unwrap_or_default();
             }
-            Job::Load(cluster, reply) => {
+            StorageJob::Load(cluster, reply) => {
                 let own = self.load(&cluster);
                 let loaded = self.load_from_former_name(&cluster).or(own);
                 let ids = loaded.as_ref().map(|loaded| loaded.node_ids.clone()).unwrap_or_default();
@@ -101,7 +101,7 @@ impl Worker {
                     drop(reply.send(Box::new(loaded)));
                 }
             }
-            Job::Save(status, state) => {
+            StorageJob::Save(status, state) => {
                 self.report_unused_file(&status.cluster, &state);
                 let file = self.file(&status.cluster);
                 match catch_panic(|| file.save(&state)).flatten() {
@@ -109,21 +109,22 @@ impl Worker {
                     Err(error) => status.fail(error),
                 }
             }
-            Job::Reject(cluster) => self.file(&cluster).reject(&FileError::Panicked),
-            Job::Close(cluster) => drop(self.files.remove(&cluster)),
-            Job::Flush(reply) => drop(reply),
+            StorageJob::Reject(cluster) => self.file(&cluster).reject(&FileError::Panicked),
+            StorageJob::Close(cluster) => drop(self.files.remove(&cluster)),
+            StorageJob::Flush(reply) => drop(reply),
         }
     }
 
-    fn load(&mut self, cluster: &Cluster) -> Option<Loaded> {
+    fn load(&mut self, cluster: &Cluster) -> Option<LoadedState> {
         let file = self.file(&cluster.name);
-        let loaded = catch_panic(|| Some(Loaded::new(cluster, file.load()?, None)));
+        let loaded = catch_panic(|| Some(LoadedState::new(cluster, file.load()?, None)));
         loaded.inspect_err(|error| file.reject(error)).ok()?
     }
 
-    fn load_from_former_name(&self, cluster: &Cluster) -> Option<Loaded> {
+    fn load_from_former_name(&self, cluster: &Cluster) -> Option<LoadedState> {
         let path = self.known_files.find_by_seeds(&cluster.name)?;
-        catch_panic(|| Some(Loaded::new(cluster, read_state(path).ok()??, Some(path.to_owned())))).ok()?
+        catch_panic(|| Some(LoadedState::new(cluster, read_state(path).ok()??, Some(path.to_owned()))))
+            .ok()?
     }
 
     /// Warns once if a cluster has begun without a state of its nodes, although a file of another name has one.

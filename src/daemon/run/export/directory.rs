@@ -27,7 +27,7 @@ const RELEASED_HASHES: &str = include_str!("released_hashes.txt");
 
 /// What the last `export` into a directory has done.
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Record {
+pub(super) struct ExportRecord {
     version: u32,
     pub(super) options: Options,
     /// The hash of the content that it had for each file, also if it has kept the user's.
@@ -52,7 +52,7 @@ pub(super) struct Changes<'a> {
     pub(super) to_merge: Vec<&'a str>,
 }
 
-impl Record {
+impl ExportRecord {
     /// Reads the record of a directory; an empty one if there is none.
     pub(super) fn read(directory: &Path) -> anyhow::Result<Self> {
         ensure!(!directory.is_file(), "{} is a file, wanted a directory", directory.display());
