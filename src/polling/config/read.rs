@@ -70,7 +70,12 @@ impl Directories<'_> {
             }
             // The keys of this table are names of users, and not settings.
             ValueKind::Table(_) if key == "basic_auth_users" => {}
-            ValueKind::Table(table) => {
+            ValueKind::Table(table) =>
+            {
+                #[allow(
+                    clippy::iter_over_hash_type,
+                    reason = "errors and warnings are sorted before they are shown"
+                )]
                 for (key, value) in table {
                     self.normalize(&join(path, key), key, value, report);
                 }
