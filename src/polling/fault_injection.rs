@@ -2,7 +2,7 @@
 //!
 //! | variable | effect |
 //! |---|---|
-//! | `RCE_PANIC_FILE` | the poll loops of the clusters listed in this file panic |
+//! | `RCE_PANIC_FILE` | the poll loops of the clusters listed in this file panic; with a line `NAME in pings`, the task of the PINGs does |
 //! | `RCE_RESOLV_CONF`, `RCE_DNS_PORT` | replace `/etc/resolv.conf` and the DNS port, for tests with their own DNS server |
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: tests set environment variables")]

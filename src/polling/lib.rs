@@ -9,6 +9,7 @@ pub mod dns;
 pub mod exporter_metrics;
 #[cfg(debug_assertions)]
 pub mod fault_injection;
+pub mod panics;
 pub mod poll;
 pub mod query;
 pub mod schedule;

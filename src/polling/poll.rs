@@ -208,7 +208,7 @@ impl Poller {
         let mut ticks = interval_at(second_poll.into(), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut shutdown = std::pin::pin!(shutdown);
-        let pinger = Pinger::start(Arc::clone(&self.nodes.connector));
+        let pinger = Pinger::start(Arc::clone(&self.nodes.connector), interval);
 
         loop {
             let started = Instant::now();

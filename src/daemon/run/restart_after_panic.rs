@@ -1,7 +1,6 @@
 //! Runs the poll loop of one cluster and restarts it after a panic. If the replies of one cluster make the exporter panic,
 //! all other clusters are still polled.
 
-use std::any::Any;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -18,10 +17,8 @@ use rce_analysis::poll_result::PollResult;
 use rce_analysis::unreachable_together::UnreachableClusters;
 use rce_cluster::model::log_message;
 use rce_polling::config::{Cluster, Poll};
+use rce_polling::panics::{choose_restart_pause, panic_message};
 use rce_polling::poll::{Poller, PollerContext};
-
-/// Longest pause before a restart, unless the poll interval is longer.
-const MAX_PAUSE: Duration = Duration::from_secs(60);
 
 /// How long after the start a state file counts as the possible cause of panics.
 const STATE_SUSPECTED_FOR: Duration = Duration::from_secs(600);
@@ -103,7 +100,7 @@ impl Supervisor {
                 is_restored = false;
             }
 
-            let pause = pause(panics_in_a_row, self.poll.interval);
+            let pause = choose_restart_pause(panics_in_a_row, self.poll.interval);
             self.report_panic(panic_message(&*panic), pause);
 
             tokio::select! {
@@ -130,32 +127,5 @@ impl Supervisor {
         if let Some(saver) = saver {
             saver.save_if_due(&result, history);
         }
-    }
-}
-
-/// The pause before the next start, after `panics` panics without a result in between: one poll interval after the first,
-/// then doubled each time.
-fn pause(panics: u32, interval: Duration) -> Duration {
-    let doubled = interval.saturating_mul(1 << (panics.saturating_sub(1)).min(16));
-    doubled.min(MAX_PAUSE.max(interval))
-}
-
-/// The message of a panic.
-fn panic_message(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pause_doubles_from_one_interval_to_a_minute() {
-        let seconds = |interval: u64| {
-            [1, 2, 3, 4, 5, 6, u32::MAX].map(|panics| pause(panics, Duration::from_secs(interval)).as_secs())
-        };
-        assert_eq!(seconds(5), [5, 10, 20, 40, 60, 60, 60]);
-        assert_eq!(seconds(300), [300; 7]);
     }
 }

@@ -2,20 +2,24 @@
 //!
 //! Waking the process costs more than a PING. So all clusters send at the same ticks, and replies are read together.
 
+use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use itertools::Itertools;
 use tokio::sync::{Notify, watch};
 use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 
 use super::further_pings::{FurtherPings, WATCH_TIME};
+use crate::panics::{choose_restart_pause, panic_message};
 use crate::query::{Connector, SharedConnection};
 use crate::system_clock::now;
 use rce_cluster::model::address::Target;
+use rce_cluster::model::log_message;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Microseconds between two ticks. The period does not divide a second, so that a scheduled job does not always fall between two PINGs.
@@ -31,6 +35,9 @@ const LONG_POLL: Duration = Duration::from_millis(40);
 
 /// Time after which nearby nodes have replied. Reading their replies this early is cheap, because the processor's caches are still warm.
 const FIRST_LOOK: Duration = Duration::from_millis(1);
+
+/// If the task has run for this long without a panic, its next panic counts as the first in a row.
+const RECOVERY_TIME: Duration = Duration::from_secs(60);
 
 /// Number of nodes that get PINGs, in all clusters. It is global so that all clusters choose the same ticks.
 static ALL_NODES: AtomicUsize = AtomicUsize::new(0);
@@ -51,13 +58,14 @@ pub(super) struct Pinger {
 }
 
 impl Pinger {
-    pub(super) fn start(connector: Arc<Connector>) -> Self {
+    pub(super) fn start(connector: Arc<Connector>, poll_interval: Duration) -> Self {
         let (nodes, receiver) = watch::channel(Vec::new());
         let long_poll = Arc::new(Notify::new());
 
+        let pings = run_with_restarts(receiver, Arc::clone(&long_poll), connector, poll_interval);
         let mut task = JoinSet::new();
         // Without `unconstrained`, tokio reports sockets as not ready once the task has read many, and their replies would seem late.
-        task.spawn(unconstrained(run(receiver, Arc::clone(&long_poll), connector)));
+        task.spawn(unconstrained(pings));
         Self { nodes, long_poll, _task: task }
     }
 
@@ -86,11 +94,41 @@ impl Drop for Pinger {
     }
 }
 
+/// Runs the PINGs, and restarts them after a panic, with the same pauses as a poll loop. The polls continue meanwhile.
+async fn run_with_restarts(
+    nodes: watch::Receiver<Vec<PingedNode>>,
+    long_poll: Arc<Notify>,
+    connector: Arc<Connector>,
+    poll_interval: Duration,
+) {
+    let mut panics_in_a_row = 0;
+    loop {
+        let started_at = now();
+        let pings = AssertUnwindSafe(run(&nodes, &long_poll, &connector));
+        let Err(panic) = pings.catch_unwind().await else { return };
+
+        // The open waits have lost their further PINGs, and one of these waits may have caused the panic.
+        for node in nodes.borrow().iter() {
+            node.connection.lock().wait = None;
+        }
+
+        let had_recovered = now().duration_since(started_at) >= RECOVERY_TIME;
+        panics_in_a_row = if had_recovered { 1 } else { panics_in_a_row + 1 };
+        let pause = choose_restart_pause(panics_in_a_row, poll_interval);
+
+        connector.counters.panics.inc();
+        let cluster = &*connector.cluster.name;
+        let panic = panic_message(&*panic);
+        tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the task of the PINGs panicked");
+        sleep(pause).await;
+    }
+}
+
 /// Sends the PINGs at each tick, and looks for replies while any is missing. Never returns.
-async fn run(nodes: watch::Receiver<Vec<PingedNode>>, long_poll: Arc<Notify>, connector: Arc<Connector>) {
+async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, connector: &Arc<Connector>) {
     // Each mapped address may be a proxy of its own, which clients do not use.
     let is_path_shared = connector.cluster.address_map.is_empty();
-    let mut further = FurtherPings::new(connector);
+    let mut further = FurtherPings::new(Arc::clone(connector));
     let mut last_tick = 0;
     let mut may_lack_replies = false;
 
@@ -105,6 +143,10 @@ async fn run(nodes: watch::Receiver<Vec<PingedNode>>, long_poll: Arc<Notify>, co
 
         let spacing = choose_spacing(ALL_NODES.load(Relaxed));
         let tick = time.0 / TICK;
+        #[cfg(debug_assertions)]
+        if tick > last_tick {
+            crate::fault_injection::panic_if_listed(&connector.cluster.name, " in pings");
+        }
         let sent = if tick / spacing > last_tick / spacing {
             ping_measured_nodes(&nodes.borrow())
         } else if tick > last_tick {

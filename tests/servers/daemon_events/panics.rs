@@ -1,10 +1,12 @@
 //! A poll loop panics: its cluster is stale until it is polled again, and others are not affected.
+//! If only the task of the PINGs panics, the polls continue.
 
 use super::{
     cluster_metric, config_entry, start_clusters, wait_for_polls, wait_until_keys_counted,
     wait_until_reachable,
 };
 use crate::common::exporter::Exporter;
+use crate::common::real_servers::await_that;
 
 const PANICS: &str = "rediscluster_exporter_polls_panicked_total";
 const NODE_UP: &str = "rediscluster_node_up";
@@ -78,6 +80,39 @@ fn becomes_ready_and_stops_quickly_while_a_loop_always_panics() {
     assert_eq!((code, text.contains("\"c0\" panicked and is started again in ")), (200, true), "{text}");
     wait_for_polls(&exporter, "c1");
     // By now the loop waits two seconds before a restart; the exit must not wait for it.
+    assert!(exporter.terminate().success());
+}
+
+#[test]
+fn counts_a_panic_of_the_pings_and_restarts_them_while_polls_continue() {
+    let fleet = start_clusters(2);
+    // A probe would send a single PING, too.
+    let config = format!("defaults: {{connection_probes: false}}\n{}", clusters(&fleet, &[0, 1]));
+    let exporter = Exporter::with_file(&config);
+    wait_until_reachable(&exporter, "c0");
+
+    exporter.panic_in(&["c0 in pings"]);
+    exporter.until("the restarted task has panicked again", |samples| {
+        cluster_metric(samples, PANICS, "c0").is_some_and(|panics| panics >= 2.0)
+    });
+    let samples = wait_for_polls(&exporter, "c0");
+    assert_eq!(cluster_metric(&samples, PANICS, "c1"), Some(0.0));
+
+    let log = exporter.log();
+    let line =
+        log.lines().find(|line| line.contains("the task of the PINGs panicked")).expect("it is logged");
+    assert!(line.contains("cluster=c0") && line.contains("a test wants"), "{line}");
+    assert!(!log.contains("the poll loop panicked"), "{log}");
+
+    exporter.panic_in(&[]);
+    let mut before = fleet.heard(0);
+    await_that("a node of the cluster gets a single PING between two polls", || {
+        let now = fleet.heard(0);
+        let is_single_ping =
+            now.commands == before.commands + 1 && now.bytes == before.bytes + "+PONG\r\n".len() as u64;
+        before = now;
+        is_single_ping
+    });
     assert!(exporter.terminate().success());
 }
 
