@@ -114,8 +114,12 @@ where
         if self.has_priorities.load(Relaxed) {
             out.write_str(journal::write_priority(*event.metadata().level()))?;
         }
+
         let format = **self.format.load();
-        let [start, separator, end] = if format == LogFormat::Json { ["{", ",", "}"] } else { ["", " ", ""] };
+        let (start, separator, end) = match format {
+            LogFormat::Json => ("{", ",", "}"),
+            LogFormat::Logfmt => ("", " ", ""),
+        };
         for (index, (key, value)) in line.fields.iter().enumerate() {
             out.write_str(if index == 0 { start } else { separator })?;
             match format {
@@ -147,6 +151,7 @@ impl LogLine {
                 ("msg", Value::from("")),
             ],
         };
+
         let target = metadata.target();
         if !matches!(
             target.split("::").next().and_then(|name| name.strip_prefix(CRATE)),

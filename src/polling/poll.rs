@@ -124,6 +124,7 @@ impl Poller {
         connector.max_backoff = poll_settings.interval + poll_settings.interval / 2;
         connector.counters = Arc::clone(&context.counters);
         let connector = Arc::new(connector);
+
         let partial_counts = std::mem::take(&mut history.partial_key_counts);
         Self {
             settings: Arc::new(analysis_settings(cluster, poll_settings.interval)),
@@ -207,13 +208,15 @@ impl Poller {
         let mut ticks = interval_at(second_poll.into(), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut shutdown = std::pin::pin!(shutdown);
-        let pinger = Pinger::start(Arc::clone(&self.nodes.connector));
+        let pinger = Pinger::start(Arc::clone(&self.nodes.connector), interval);
+
         loop {
             let started = Instant::now();
             let snapshots = tokio::select! {
                 () = &mut shutdown => break,
                 snapshots = pinger.watch_poll(self.query_within_limit()) => snapshots,
             };
+
             // Never interrupted: the history is on another thread meanwhile.
             let result = self.analyze(snapshots).await;
             pinger.set_nodes(self.nodes.list_pinged(&result));
@@ -222,6 +225,7 @@ impl Poller {
             if started.elapsed() > interval {
                 self.context.counters.overruns.inc();
             }
+
             tokio::select! {
                 biased;
                 () = self.work_between_polls() => {}
@@ -259,6 +263,7 @@ impl Poller {
         let previous = self.history.last_poll().cloned();
         #[cfg(debug_assertions)]
         crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
+
         self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
         self.client_list_reader.collect_results(&mut self.history);
         self.blocked_client_reader.collect_results(&mut self.history);
@@ -278,13 +283,17 @@ impl Poller {
             &mut self.history.resolved_names,
             self.schedule.is_slow_poll(),
         );
+
         self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
         self.schedule.confirmed_conflicts =
             result.history.slot_conflicts.find_confirmed(self.settings.limits.split_brain_polls as usize);
         let holders = self.history.list_possible_holders();
         self.schedule.follow_holds(holders.filter_map(|id| result.view.member(id)?.replies_at()));
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
-        result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
+
+        for error in &result.view.query_errors {
+            self.context.counters.count_error(error);
+        }
         change_log::log_changes(previous.as_deref(), &result);
         self.slot_move_log.log_changes(&result.cluster, &result.history.changes, result.view.polled_at);
         self.problem_log.log_changes(&result);
@@ -294,7 +303,8 @@ impl Poller {
     /// Updates the history, runs the checks and decides the alerts; in a large cluster on another thread. The history comes
     /// back after a panic, too.
     async fn run_checks(&mut self, snapshots: Snapshots) -> PollResult {
-        let (settings, mut history) = (Arc::clone(&self.settings), std::mem::take(&mut self.history));
+        let settings = Arc::clone(&self.settings);
+        let mut history = std::mem::take(&mut self.history);
         let analysis = self.nodes.worker.run(snapshots.nodes.len(), move || {
             let analyze = || poll_result::analyze_snapshots(&settings, snapshots, &mut history);
             (catch_unwind(AssertUnwindSafe(analyze)), history)
@@ -313,6 +323,7 @@ impl Poller {
             self.new_addresses.start_slow_poll();
         }
         self.key_counter.collect_results(&mut self.schedule);
+
         let last_poll = self.history.last_poll().map(Arc::as_ref);
         let (mut known, unresolved) = self.seeds.refresh(slow, last_poll, self.poll_settings.timeout).await;
         let last = self.history.last_view.as_deref();
@@ -330,11 +341,13 @@ impl Poller {
             replies.extend(self.query_round(&new, members, Vec::new(), &mut poll).await);
             (view, poll) = self.join(poll).await;
         }
+
         view.facts.uses_tls = self.nodes.connector.uses_tls();
         view.tls_options.clone_from(&self.tls_options);
         self.seeds.record_members(&view);
         self.host_name_reader.await_names(&view, &mut self.history).await;
-        let (others, last) = (&self.context.other_clusters, &mut self.last_complete_list);
+        let others = &self.context.other_clusters;
+        let last = &mut self.last_complete_list;
         poll.other_clusters = others.list_for_checks(&self.settings.cluster, &view, last);
         (replies, Snapshots { joined: Some(view), wall_clock: system_clock::wall_clock(), ..poll })
     }
@@ -349,15 +362,18 @@ impl Poller {
     ) -> Vec<Replies> {
         let previous = self.history.last_view.as_deref().map(ClusterView::snapshots_by_target);
         self.schedule.start_round(targets, members, &previous.unwrap_or_default());
+
         let complete = |node: &mut ClassifiedReplies| {
             if let Some(reason) = node.error_cause.and_then(find_hidden_lack_of_files) {
-                (node.replies.error, node.error_cause) = (Some(reason.error), Some(reason.cause));
+                node.replies.error = Some(reason.error);
+                node.error_cause = Some(reason.cause);
             }
             self.key_counter.add_to_replies(&mut node.replies);
         };
         let queries = self.nodes.query(targets, unresolved, &self.schedule, &mut self.history, complete);
         let arrived = record_own_pauses(queries, &mut poll.own_pauses).await;
         self.key_counter.schedule_retries(&mut self.schedule);
+
         let mut polled = self.nodes.parse_with_tables(arrived, &mut self.schedule, &mut self.history).await;
         self.prober.add_to_snapshots(&mut polled);
         self.nodes.add_pings(&mut polled).await;
@@ -369,7 +385,8 @@ impl Poller {
     async fn join(&self, mut poll: Snapshots) -> (ClusterView, Snapshots) {
         poll.duration = now().duration_since(poll.polled_at);
         poll.seeds = Some(self.seeds.addresses());
-        let (settings, previous) = (Arc::clone(&self.settings), self.history.last_view.clone());
+        let settings = Arc::clone(&self.settings);
+        let previous = self.history.last_view.clone();
         let known = previous.iter().flat_map(|view| view.ids());
         poll.other_clusters = self.context.other_clusters.list_sharing(&settings.cluster, known);
         self.nodes

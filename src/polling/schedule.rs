@@ -56,21 +56,29 @@ impl QueryOptions<'_> {
     /// Whether a command is sent now. `last` is the node's last reply to it on this connection.
     pub fn is_due(&self, id: CommandId, last: Option<&Reply>, cluster: &Cluster) -> bool {
         let row = id.definition();
+        if !self.tables && CommandId::GROWING_REPLIES.contains(&id) {
+            return false;
+        }
+        if row.need == Need::Required {
+            return true;
+        }
+        if self.unsupported.contains(&id) {
+            return false;
+        }
+
         let is_scheduled = match row.frequency {
-            _ if !self.tables && CommandId::GROWING_REPLIES.contains(&id) => return false,
-            _ if row.need == Need::Required => return true,
-            _ if self.unsupported.contains(&id) => return false,
             Frequency::EveryPoll => true,
             Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
             Frequency::OptIn if is_enabled(id, cluster) => self.slow,
             Frequency::RoundRobin if self.links => true,
             Frequency::OptIn | Frequency::RoundRobin | Frequency::OnDemand => return false,
         };
+
         let is_due = match last {
             None => true,
             Some(Reply::Error { code, text }) if QueryError::is_unsupported_reply(code, text) => false,
             Some(Reply::Error { code, text }) => match QueryError::from_error_reply(code, text) {
-                // The connection forgets it after `RETRY_AFTER_REFUSAL`.
+                // The connection forgets a denial after `RETRY_AFTER_REFUSAL`.
                 QueryError::Denied(_) => false,
                 QueryError::Loading(_) | QueryError::Busy(_) => true,
                 _ => is_scheduled && id != CommandId::AclUsers,
@@ -156,11 +164,14 @@ impl Schedule {
             self.next_slow_poll = now.plus(self.settings.slow_interval);
             self.last_slow_poll = self.poll;
         }
+
         self.sampled = None;
         if self.is_slow_poll() || now.plus(self.settings.interval / 2) >= self.next_sample {
             self.next_sample = now.plus(self.settings.slow_interval / SAMPLES_PER_SLOW_POLL);
-            let turn = self.poll as usize % self.nodes.len().max(1);
-            self.sampled = self.nodes.keys().nth(turn).filter(|_| !self.is_slow_poll()).cloned();
+            if !self.is_slow_poll() {
+                let turn = self.poll as usize % self.nodes.len().max(1);
+                self.sampled = self.nodes.keys().nth(turn).cloned();
+            }
         }
         self.is_slow_poll()
     }
@@ -172,9 +183,11 @@ impl Schedule {
     /// Makes the next poll a slow one if the settings of the sampled node have changed: those of the others may have, too.
     pub(crate) fn compare_sampled_settings(&mut self, previous: Option<&ClusterView>, view: &ClusterView) {
         let (Some(target), Some(previous)) = (&self.sampled, previous) else { return };
-        let [before, now] = [previous, view]
-            .map(|view| view.snapshots().find(|node| node.target == *target)?.settings.as_ref().ok());
-        if before.zip(now).is_some_and(|(before, now)| before != now) {
+        let Some(before) = previous.snapshots().find(|node| node.target == *target) else { return };
+        let Some(now) = view.snapshots().find(|node| node.target == *target) else { return };
+        if let (Ok(before), Ok(now)) = (&before.settings, &now.settings)
+            && before != now
+        {
             self.next_slow_poll = MonotonicTime::default();
         }
     }
@@ -193,17 +206,20 @@ impl Schedule {
         previous: &BTreeMap<&Target, &NodeSnapshot>,
     ) {
         self.is_large_cluster = is_large_cluster(members);
+
         let mut due = Vec::new();
         for target in targets {
             let may_hold = self.possible_holders.contains(target);
             let node = self.node(target);
             node.links = false;
-            let (last, snapshot) = (node.last_links_query, previous.get(target).copied());
+            let last = node.last_links_query;
+            let snapshot = previous.get(target).copied();
             node.command_stats.update(snapshot);
             node.settings = may_hold || snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
             let reason = last.due_reason(snapshot, members, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }
+
         due.sort_unstable();
         let nodes = members.max(targets.len());
         let queries_all = self.queries_all_links && !is_large_cluster(nodes);
@@ -292,7 +308,8 @@ impl Schedule {
     pub(crate) fn record_query(&mut self, snapshot: &NodeSnapshot) {
         let Some(node) = self.nodes.get_mut(&snapshot.target) else { return };
         node.table = TableDue::No;
-        if std::mem::take(&mut node.links) {
+        if node.links {
+            node.links = false;
             node.last_links_query = LastQuery { poll: self.poll, memory: snapshot.bus_links_memory() };
         }
     }

@@ -19,6 +19,7 @@ pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
             error.insert(kind, ContextValue::String("…".to_owned()));
         }
     }
+
     if error.kind() == ErrorKind::UnknownArgument
         && let Some(ContextValue::String(unknown)) = error.get(ContextKind::InvalidArg)
     {
@@ -51,6 +52,7 @@ fn find_flag_name(argument: &str) -> Option<&str> {
     if !name.chars().all(|c| c.is_ascii_lowercase() || SEPARATORS.contains(&c)) || name.len() > 60 {
         return None;
     }
+
     let mut flags = vec!["help".to_owned(), "version".to_owned()];
     list_flags(&Cli::command(), &mut flags);
     let words = flags.iter().flat_map(|flag| flag.split(SEPARATORS)).chain(OTHER_WORDS.split(' '));
@@ -64,5 +66,7 @@ fn find_flag_name(argument: &str) -> Option<&str> {
 
 fn list_flags(command: &Command, flags: &mut Vec<String>) {
     flags.extend(command.get_arguments().filter_map(|flag| flag.get_long().map(str::to_owned)));
-    command.get_subcommands().for_each(|below| list_flags(below, flags));
+    for subcommand in command.get_subcommands() {
+        list_flags(subcommand, flags);
+    }
 }

@@ -65,6 +65,7 @@ impl PasswordChecker {
         {
             return PasswordResult::Correct;
         }
+
         let Some(hash) = known.or_else(|| users.some_hash(self.seed(name))) else {
             return PasswordResult::Wrong;
         };
@@ -78,6 +79,7 @@ impl PasswordChecker {
         if known.is_some() && self.was_correct(name, hash, &password) {
             return PasswordResult::Correct;
         }
+
         let digest = hmac::sign(&self.key, &message(hash, &password));
         let hash = Arc::clone(hash);
         let compared = spawn_blocking(move || {
@@ -89,6 +91,7 @@ impl PasswordChecker {
         if !compared.await.unwrap_or(false) || known.is_none() {
             return PasswordResult::Wrong;
         }
+
         self.correct.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), digest);
         PasswordResult::Correct
     }
@@ -162,7 +165,8 @@ mod tests {
     #[tokio::test]
     async fn accepts_only_the_password_of_the_user() {
         let directory = tempfile::tempdir().unwrap();
-        let (users, checker) = (users(directory.path()), PasswordChecker::new());
+        let users = users(directory.path());
+        let checker = PasswordChecker::new();
         for _ in 0..2 {
             for (name, password, expected) in [
                 ("alice", "wonder", PasswordResult::Correct),
@@ -181,7 +185,8 @@ mod tests {
     #[tokio::test]
     async fn known_password_does_not_wait_for_bcrypt() {
         let directory = tempfile::tempdir().unwrap();
-        let (first, checker) = (users(directory.path()), PasswordChecker::new());
+        let first = users(directory.path());
+        let checker = PasswordChecker::new();
         assert_eq!(check(&checker, &first, "alice", "wonder").await, PasswordResult::Correct);
         let permit = Arc::clone(&checker.bcrypt).acquire_owned().await.unwrap();
         assert_eq!(check(&checker, &first, "alice", "wonder").await, PasswordResult::Correct);
@@ -198,7 +203,8 @@ mod tests {
     #[tokio::test]
     async fn limits_waiting_passwords_of_each_address() {
         let directory = tempfile::tempdir().unwrap();
-        let (users, checker) = (users(directory.path()), PasswordChecker::new());
+        let users = users(directory.path());
+        let checker = PasswordChecker::new();
         let permit = Arc::clone(&checker.bcrypt).acquire_owned().await.unwrap();
         let mut waiting = Vec::new();
         for _ in 0..MAX_WAITING {

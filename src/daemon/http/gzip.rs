@@ -68,9 +68,12 @@ impl GzipWriter {
     ) -> io::Result<CompressedPart> {
         self.0.flush()?;
         let stream = self.0.get_mut();
-        let (start, before) = (stream.output.len(), std::mem::take(&mut stream.checksum));
+        let start = stream.output.len();
+        let before = std::mem::take(&mut stream.checksum);
+
         write(self).map_err(io::Error::other)?;
         self.0.flush()?;
+
         let Stream { output, checksum, .. } = self.0.get_mut();
         let crc_operator = crc32_combine_gen(checksum.length);
         let part = CompressedPart { bytes: output[start..].into(), checksum: *checksum, crc_operator };
@@ -132,6 +135,7 @@ impl Stream {
             let read_before = self.compressor.total_in();
             let status = self.compressor.compress_vec(text, &mut self.output, flush)?;
             text = &text[(self.compressor.total_in() - read_before) as usize..];
+
             let is_complete = match flush {
                 FlushCompress::Finish => status == Status::StreamEnd,
                 _ => text.is_empty() && self.output.len() < self.output.capacity(),
@@ -154,7 +158,8 @@ impl Write for Stream {
 
     /// Ends the output at a whole byte. Later output has no references to the text so far.
     fn flush(&mut self) -> io::Result<()> {
-        if std::mem::take(&mut self.has_history) {
+        if self.has_history {
+            self.has_history = false;
             self.compress(&[], FlushCompress::Full)?;
         }
         Ok(())
@@ -202,7 +207,7 @@ mod tests {
             second in vec((text(), any::<prop::sample::Index>()), 0..6),
             capacity in 0..3000_usize,
         ) {
-            let (mut writer, mut expected, mut parts) = (GzipWriter::with_capacity(capacity), String::new(), Vec::new());
+            let mut writer = GzipWriter::with_capacity(capacity); let mut expected = String::new(); let mut parts = Vec::new();
             for (before, kept) in &first {
                 writer.write_str(before).unwrap();
                 parts.push((kept, writer.write_part(|writer| writer.write_str(kept)).unwrap()));
@@ -210,7 +215,7 @@ mod tests {
             }
             prop_assert!(decompress(writer) == expected);
 
-            let (mut writer, mut expected) = (GzipWriter::with_capacity(capacity), String::new());
+            let mut writer = GzipWriter::with_capacity(capacity); let mut expected = String::new();
             for (after, choice) in &second {
                 let (kept, part) = choice.get(&parts);
                 writer.repeat_part(part).unwrap();

@@ -30,6 +30,7 @@ impl UnchangedMetrics {
         for (row, last) in self.0.iter_mut().enumerate() {
             let before = last.take();
             let Some(hash) = scrape.hash_samples(row) else { continue };
+
             let encode = |body: &mut GzipWriter| scrape.encode_row(row, format, body);
             let text = match before {
                 Some(before) if before.hash != hash => {
@@ -61,7 +62,8 @@ mod tests {
 
     /// Scrapes a poll of this duration. Returns the number of metrics that are not kept afterwards.
     fn count_changed(metrics: &mut UnchangedMetrics, millis: u64) -> usize {
-        let (settings, at) = (AnalysisSettings::default(), MonotonicTime::default());
+        let settings = AnalysisSettings::default();
+        let at = MonotonicTime::default();
         let result = analyze(&settings, &[], &mut History::default(), at, Duration::from_millis(millis));
         let scrape = Scrape::new(&[Arc::new(result)], at.into(), SeriesSet::All);
         metrics.write(&scrape, ExpositionFormat::OpenMetrics, &mut GzipWriter::default()).unwrap();

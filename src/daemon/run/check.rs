@@ -40,12 +40,15 @@ const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 /// polls. All keys are counted in between, and once more if some are orphaned.
 /// A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
 pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
-    let (context, mut pollers, mut first_polls) = (PollerContext::default(), Vec::new(), Vec::new());
+    let context = PollerContext::default();
+    let mut pollers = Vec::new();
+    let mut first_polls = Vec::new();
     for cluster in &config.clusters {
         let (poller, first) = poll_first(config, &Arc::new(shorten_limits(cluster)), &context).await;
         pollers.push(poller);
         first_polls.push((first.view.polled_at, choose_count_timeout(&first)));
     }
+
     let key_counts = join_all(
         pollers.iter_mut().zip(&first_polls).map(|(poller, (_, limit))| poller.count_all_keys(*limit)),
     );
@@ -54,6 +57,7 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
     for poller in &mut pollers {
         results.push(poller.poll_and_name_clients().await);
     }
+
     let watches = itertools::izip!(&mut pollers, results, first_polls);
     let mut results = join_all(watches.map(async |(poller, result, (first, _))| {
         let notes = result.notes.clone();
@@ -61,6 +65,7 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
         PollResult { notes, ..watch_open_slots(poller, result, first).await }
     }))
     .await;
+
     for PollResult { cluster, view, .. } in &mut results {
         if view.has_pods() && view.members.iter().any(|node| !node.is_up() && view.pod_of(node).is_none()) {
             Arc::make_mut(view).add_known_names(&fetch_names(&config.web, cluster).await);
@@ -72,7 +77,8 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
 fn choose_count_timeout(result: &PollResult) -> Duration {
     let times =
         Vec::from_iter(result.view.owners().filter_map(|owner| owner.snapshot.as_ref()?.response_time));
-    let (longest, all) = (times.iter().copied().max().unwrap_or_default(), times.iter().sum::<Duration>());
+    let longest = times.iter().copied().max().unwrap_or_default();
+    let all = times.iter().sum::<Duration>();
     (KEY_COUNT_TIMEOUT + longest * KEY_COUNT_ROUND_TRIPS.0 + all * KEY_COUNT_ROUND_TRIPS.1)
         .min(MAX_KEY_COUNT_TIMEOUT)
 }
@@ -85,6 +91,7 @@ async fn poll_first(
 ) -> (Poller, PollResult) {
     let mut poller = create_poller(config, cluster, History::default(), context);
     let result = poller.poll().await;
+
     if !result.view.has_reply()
         && let Some(state) =
             config.storage_path.as_ref().and_then(|path| StateFile::new(path, &cluster.name).peek())
@@ -120,7 +127,10 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
     if nodes.is_empty() || !result.check_results.iter().any(|it| it.check.is(&ORPHANED_KEYS)) {
         return result;
     }
-    nodes.iter().filter_map(|node| node.replies_at()).for_each(|node| poller.request_key_count(node));
+
+    for target in nodes.iter().filter_map(|node| node.replies_at()) {
+        poller.request_key_count(target);
+    }
     tokio::join!(poller.count_all_keys(choose_count_timeout(&result)), tokio::time::sleep(result.interval));
     poller.poll().await
 }
@@ -140,12 +150,14 @@ fn shorten_limits(cluster: &Cluster) -> Cluster {
 async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: MonotonicTime) -> PollResult {
     let mut is_announced = false;
     while has_motionless_slot(&result, first) {
-        if !std::mem::replace(&mut is_announced, true) {
+        if !is_announced {
+            is_announced = true;
             let cluster = &result.cluster;
             print_error(&format!(
                 "{cluster}: a slot is open. Waiting up to {MIGRATION_WATCH_SECONDS} s for its keys to move."
             ));
         }
+
         let left = MIGRATION_WATCH_SECONDS + 0.1 - result.view.polled_at.seconds_since(first);
         tokio::time::sleep(result.interval.min(Duration::from_secs_f64(left.max(0.0)))).await;
         result = poller.poll().await;

@@ -11,7 +11,7 @@ use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::{Export, Scrape};
-use directory::{ExportedFile, Record};
+use directory::{ExportRecord, ExportedFile};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
 use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId};
@@ -46,14 +46,16 @@ pub fn export(
     shipped: &[(&str, &str)],
 ) -> anyhow::Result<String> {
     let directory = &command.directory;
-    let record = Record::read(directory)?;
+    let record = ExportRecord::read(directory)?;
     let earlier =
         EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
     let options = earlier.complete(record.options.clone()).with_changes(command, config);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
-    let (receivers, target) = (&options.receivers, options.target.as_deref().unwrap_or(DEFAULT_TARGET));
+    let receivers = &options.receivers;
+    let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
     let scrape = options.scrape.unwrap_or_default();
     let grafana = options.grafana_url.as_deref();
+
     let mut texts = vec![
         ("config.example.yaml", config::EXAMPLE.to_owned()),
         ("acl.txt", render_acl()),
@@ -80,6 +82,7 @@ pub fn export(
         };
         texts.push((name, text));
     }
+
     let mut tasks = Vec::new();
     let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
     if !is_example || !directory.join(CONFIG).exists() {
@@ -87,6 +90,7 @@ pub fn export(
         (settings, tasks) = config::render_annotated(&keep_listen_address(sources, config, &earlier))?;
         texts.push((CONFIG, settings));
     }
+
     if config.web.config_file.is_some() {
         let jobs = if scrape == Scrape::Split { "both jobs" } else { "the job" };
         tasks.push(format!("add TLS and password of the web configuration to {jobs} in {PROMETHEUS}"));
@@ -97,6 +101,7 @@ pub fn export(
     if !receivers.choices.is_empty() {
         tasks.extend(report::list_receiver_tasks(receivers, &secrets));
     }
+
     let test_page = report::format_test_page(receivers, target, grafana);
     let files =
         texts.into_iter().map(|(name, text)| ExportedFile { name, text, may_replace: name != CONFIG });
@@ -106,7 +111,8 @@ pub fn export(
 
 /// Adds the listen address of the exported configuration, unless another one is given: Prometheus goes on scraping that address.
 fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFiles) -> Sources {
-    let (mut sources, default) = (sources.clone(), Web::default().listen);
+    let mut sources = sources.clone();
+    let default = Web::default().listen;
     if let Some(Config { web, .. }) = &earlier.config
         && web.listen != default
         && config.web.listen == default
@@ -127,8 +133,10 @@ fn render_acl() -> String {
          # Then {}.\n",
         CommandId::ConfigGet.definition().if_denied
     );
+
     for (servers, since) in ACL_SERVERS {
-        let (with, without) = (acl_line(since), acl_line_without_settings(since));
+        let with = acl_line(since);
+        let without = acl_line_without_settings(since);
         text += &format!("\n# {servers}\n{with}\n# The same without access to passwords\n{without}\n");
     }
     text
@@ -150,8 +158,8 @@ fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> Stri
 
 /// Records the statistics of commands as often as they are read.
 fn set_slow_interval(rules: &str, options: &Options) -> String {
-    let (line, default) =
-        (|seconds| format!("interval: {seconds}s\n"), Poll::default().slow_interval.as_secs());
+    let line = |seconds| format!("interval: {seconds}s\n");
+    let default = Poll::default().slow_interval.as_secs();
     rules.replace(&line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
 }
 
@@ -164,6 +172,7 @@ fn add_labels(rules: &str, Options { labels, node_labels, .. }: &Options) -> Str
             text += &format!("{line}\n");
             continue;
         };
+
         for name in node_labels {
             query = format!(r#"label_replace({query}, "{name}", "$1", "instance", "(.+)")"#);
         }

@@ -55,13 +55,15 @@ pub enum MaintenanceError {
 /// # Errors
 /// A name belongs to no node.
 pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, MaintenanceError> {
-    let (names, mut results) = (command.names(), poll_all(&mut create_pollers(config)).await);
+    let names = command.names();
+    let mut results = poll_all(&mut create_pollers(config)).await;
     if command.nodes.iter().any(|name| is_host_name(name)) && !list_unknown(&results, &names).is_empty() {
         for result in &mut results {
             let known = fetch_names(&config.web, &result.cluster).await;
             Arc::make_mut(&mut result.view).add_known_names(&known);
         }
     }
+
     let answers = answer_for_clusters(&results, &names)?;
     let texts = answers.iter().map(|(result, answer)| match command.format {
         ReportFormat::Text => stop_answer::render_text_with_names(&result.cluster, answer, &result.view),
@@ -79,14 +81,20 @@ fn answer_for_clusters<'a>(
     results: &'a [PollResult],
     names: &NodeNames,
 ) -> Result<Vec<(&'a PollResult, StopAnswer)>, MaintenanceError> {
-    let (unknown, mut answers) = (list_unknown(results, names), Vec::new());
-    for result in results.iter().filter(|_| !unknown.is_empty()) {
-        answers
-            .extend(explain_missing_cluster(&result.view).map(|why| (result, StopAnswer::cannot_tell(why))));
+    let unknown = list_unknown(results, names);
+    let mut answers = Vec::new();
+    if !unknown.is_empty() {
+        // An unknown node may belong to a cluster that could not be read.
+        for result in results {
+            if let Some(why) = explain_missing_cluster(&result.view) {
+                answers.push((result, StopAnswer::cannot_tell(why)));
+            }
+        }
+        if answers.is_empty() {
+            return Err(MaintenanceError::UnknownNodes(unknown.join(", ")));
+        }
     }
-    if answers.is_empty() && !unknown.is_empty() {
-        return Err(MaintenanceError::UnknownNodes(unknown.join(", ")));
-    }
+
     for result in results {
         let members = select_nodes(&result.view, names).members;
         if !members.is_empty() {
@@ -124,6 +132,7 @@ pub async fn ask_exporter(
         Some(name) => vec![name.to_owned()],
         None => cluster_names(exporter).await?,
     };
+
     let names = command.nodes.iter().map(|node| ("node", node));
     let names = names.chain(command.zones.iter().map(|zone| ("zone", zone)));
     let query: Vec<String> = names.map(|(key, value)| format!("{key}={}", encode(value))).collect();
@@ -131,11 +140,14 @@ pub async fn ask_exporter(
         ReportFormat::Text => "text/plain",
         ReportFormat::Json => "application/json",
     };
-    let (mut texts, mut verdicts, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+
+    let mut texts = Vec::new();
+    let mut verdicts = Vec::new();
+    let mut unknown = Vec::new();
     for cluster in clusters {
         let path = format!("/api/v1/clusters/{}/ok-to-stop?{}", encode(&cluster), query.join("&"));
         let HttpResponse { status, body } = ask(exporter, &path, accept).await?;
-        verdicts.push(match status {
+        let verdict = match status {
             200 => Answer::Yes,
             409 => Answer::No,
             503 => Answer::CannotTell,
@@ -144,9 +156,11 @@ pub async fn ask_exporter(
                 continue;
             }
             _ => return Err(MaintenanceError::Exporter(format!("status {status}: {}", body.trim()))),
-        });
+        };
+        verdicts.push(verdict);
         texts.push(body);
     }
+
     if texts.is_empty() {
         return Err(MaintenanceError::UnknownNodes(unknown.join("; ")));
     }
@@ -180,13 +194,18 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
     let mut results = poll_all(&mut pollers).await;
     let names = NodeNames { nodes: Vec::new(), zones: command.zones.clone() };
     let missing = Vec::from_iter(results.iter().filter_map(|result| explain_missing_cluster(&result.view)));
-    if let (Some(zone), []) = (list_unknown(&results, &names).into_iter().next(), &missing[..]) {
+    if missing.is_empty()
+        && let Some(zone) = list_unknown(&results, &names).into_iter().next()
+    {
         return Err(MaintenanceError::UnknownNodes(zone));
     }
-    // A script keeps the JSON to itself.
+    // JSON goes to a script, so the operator would not see the reasons in it.
     if matches!(command.format, ReportFormat::Json) {
-        missing.iter().for_each(|why| output::print_error(&format!("no plan: {why}")));
+        for why in &missing {
+            output::print_error(&format!("no plan: {why}"));
+        }
     }
+
     let started: Vec<_> = results.iter().map(processes).collect();
     let mut printed = String::new();
     loop {
@@ -196,18 +215,18 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
         }
         let verdict = worst(plans.iter().map(|(_, plan)| plan.verdict()));
         let text = render(&plans, command);
-        if !command.watch
-            || !missing.is_empty()
-            || plans.iter().all(|(_, plan)| *plan == RestartPlan::default())
-        {
+        let is_finished = plans.iter().all(|(_, plan)| *plan == RestartPlan::default());
+        if !command.watch || !missing.is_empty() || is_finished {
             return Ok(Output { text, verdict });
         }
+
         if text != printed {
             match output::print(&text, 0, exit_code::UNKNOWN) {
                 0 => printed = text,
                 code => return Err(MaintenanceError::Output(code)),
             }
         }
+
         tokio::time::sleep(config.poll.interval).await;
         results = poll_all(&mut pollers).await;
     }
@@ -262,6 +281,7 @@ fn plan_remaining(
     if let Some(version) = &command.below_version {
         return restart_plan::plan_restart_below(result, &chosen, version);
     }
+
     chosen.retain(|index| {
         let member = &result.view.members[*index];
         let process = run_id(member);

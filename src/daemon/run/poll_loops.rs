@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::restart_after_panic::{Start, Supervisor};
+use super::restart_after_panic::{LoopStart, Supervisor};
 use crate::http::ServedCluster;
 use crate::storage::Storage;
 use rce_analysis::history::History;
@@ -24,7 +24,11 @@ const FIRST_POLLS_AT_ONCE: usize = 16;
 type Publisher = Arc<watch::Sender<Option<Arc<PollResult>>>>;
 
 /// What is kept of a cluster while its poll loop is replaced. Its last result is served until the next one is there.
-type StoppedLoop = (Publisher, Start);
+#[derive(Default)]
+struct StoppedLoop {
+    publisher: Publisher,
+    start: LoopStart,
+}
 
 /// The running poll loops, by name of the cluster.
 pub(super) struct PollLoops {
@@ -32,7 +36,7 @@ pub(super) struct PollLoops {
     other_clusters: OtherClusters,
     unreachable: Arc<Mutex<UnreachableClusters>>,
     running: BTreeMap<Arc<str>, PollLoop>,
-    /// Where they save their states.
+    /// Where the poll loops save their states.
     storage: Option<Storage>,
 }
 
@@ -64,9 +68,11 @@ impl PollLoops {
         if !has_same_storage {
             self.storage = config.storage_path.as_deref().map(Storage::start);
         }
-        // First, so that no cluster that is polled already waits for the disk.
+
+        // State files are read before any loop stops, so that no running cluster waits for the disk.
         let former_names = self.find_former_names(config);
         let mut restored = self.restore_new_clusters(config, &former_names).await;
+
         let (unchanged, old) = std::mem::take(&mut self.running).into_iter().partition(|(_, running)| {
             has_same_storage
                 && running.supervisor.poll == config.poll
@@ -74,15 +80,13 @@ impl PollLoops {
         });
         self.running = unchanged;
         let mut stopped = self.stop_all(old).await;
-        // All are taken out first, because two clusters may have swapped their names. The last result has the former name.
-        let renamed =
-            Vec::from_iter(former_names.into_iter().filter_map(|(name, former)| {
-                Some((name, (Publisher::default(), stopped.remove(&former)?.1)))
-            }));
-        stopped.extend(renamed);
+
+        rename_loops(&mut stopped, former_names);
+
         let names = config.clusters.iter().map(|cluster| Arc::clone(&cluster.name));
         self.exporter_metrics.set_clusters(names.clone());
         self.unreachable.lock().unwrap_or_else(PoisonError::into_inner).set_clusters(names);
+
         let first_polls = ConcurrencyLimit::new(FIRST_POLLS_AT_ONCE, config.poll.timeout);
         for cluster in &config.clusters {
             if !self.running.contains_key(&cluster.name) {
@@ -92,6 +96,7 @@ impl PollLoops {
                 self.running.insert(Arc::clone(&cluster.name), started);
             }
         }
+
         let clusters = config.clusters.iter().filter_map(|cluster| self.running.get(&cluster.name));
         clusters.map(|running| running.supervisor.published.clone()).collect()
     }
@@ -116,6 +121,7 @@ impl PollLoops {
                 None => begun.push(cluster),
             }
         }
+
         let mut names = BTreeMap::new();
         for cluster in begun {
             if let Some(index) = ended.iter().position(|old| cluster.has_any_seed(&old.seeds)) {
@@ -135,9 +141,11 @@ impl PollLoops {
         let new = config.clusters.iter().filter(|cluster| {
             !self.running.contains_key(&cluster.name) && !former_names.contains_key(&cluster.name)
         });
+
         let mut restored = BTreeMap::new();
         for (name, history) in storage.load(&Vec::from_iter(new), &config.clusters).await {
-            restored.insert(name, (Publisher::default(), Start { history, is_restored: true }));
+            let start = LoopStart { history, is_restored: true };
+            restored.insert(name, StoppedLoop { publisher: Publisher::default(), start });
         }
         restored
     }
@@ -146,7 +154,7 @@ impl PollLoops {
         &self,
         cluster: &Arc<Cluster>,
         poll: Poll,
-        (publisher, start): StoppedLoop,
+        StoppedLoop { publisher, start }: StoppedLoop,
         first_polls: ConcurrencyLimit,
     ) -> PollLoop {
         let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe())
@@ -159,7 +167,9 @@ impl PollLoops {
         };
         let saver =
             self.storage.as_ref().map(|storage| storage.new_saver(cluster, Arc::clone(&context.counters)));
-        let (cluster, unreachable) = (Arc::clone(cluster), Arc::clone(&self.unreachable));
+
+        let cluster = Arc::clone(cluster);
+        let unreachable = Arc::clone(&self.unreachable);
         let supervisor = Supervisor { cluster, poll, context, publisher, published, unreachable };
         let (stop, stopped) = watch::channel(false);
         let task = tokio::spawn(supervisor.clone().run(start, saver, stopped));
@@ -170,20 +180,34 @@ impl PollLoops {
         for running in loops.values() {
             running.stop.send_replace(true);
         }
+
         let mut stopped = BTreeMap::new();
         for (name, running) in loops {
             match running.task.await {
                 Ok(history) => {
-                    let start = Start { history, is_restored: false };
-                    stopped.insert(Arc::clone(&name), (running.supervisor.publisher, start));
+                    let start = LoopStart { history, is_restored: false };
+                    let publisher = running.supervisor.publisher;
+                    stopped.insert(Arc::clone(&name), StoppedLoop { publisher, start });
                 }
                 Err(error) => {
                     tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster = &*name, %error, "the poll loop ended by a panic");
                 }
             }
-            // In the new configuration its nodes may belong to another cluster.
+            // In the new configuration, the nodes of this cluster may belong to another one.
             self.other_clusters.remove(&name);
         }
         stopped
     }
+}
+
+/// Moves the histories of renamed clusters to their new names. Their last results are dropped, because these have the former names.
+fn rename_loops(stopped: &mut BTreeMap<Arc<str>, StoppedLoop>, former_names: BTreeMap<Arc<str>, Arc<str>>) {
+    // All loops are taken out before any is put back, because two clusters may have swapped their names.
+    let mut renamed = Vec::new();
+    for (name, former) in former_names {
+        if let Some(StoppedLoop { start, .. }) = stopped.remove(&former) {
+            renamed.push((name, StoppedLoop { publisher: Publisher::default(), start }));
+        }
+    }
+    stopped.extend(renamed);
 }

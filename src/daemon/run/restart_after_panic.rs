@@ -1,7 +1,6 @@
 //! Runs the poll loop of one cluster and restarts it after a panic. If the replies of one cluster make the exporter panic,
 //! all other clusters are still polled.
 
-use std::any::Any;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -18,15 +17,13 @@ use rce_analysis::poll_result::PollResult;
 use rce_analysis::unreachable_together::UnreachableClusters;
 use rce_cluster::model::log_message;
 use rce_polling::config::{Cluster, Poll};
+use rce_polling::panics::{choose_restart_pause, panic_message};
 use rce_polling::poll::{Poller, PollerContext};
-
-/// Longest pause before a restart, unless the poll interval is longer.
-const MAX_PAUSE: Duration = Duration::from_secs(60);
 
 /// How long after the start a state file counts as the possible cause of panics.
 const STATE_SUSPECTED_FOR: Duration = Duration::from_secs(600);
 
-/// The number of panics in that time at which the restored history is dropped.
+/// The number of panics within `STATE_SUSPECTED_FOR` at which the restored history is dropped.
 const MAX_PANICS_WITH_STATE: u32 = 3;
 
 /// What every start of the poll loop of one cluster needs.
@@ -42,7 +39,7 @@ pub(super) struct Supervisor {
 
 /// What a poll loop begins with.
 #[derive(Default)]
-pub(super) struct Start {
+pub(super) struct LoopStart {
     pub(super) history: History,
     /// Whether the history comes from a state file.
     pub(super) is_restored: bool,
@@ -56,11 +53,14 @@ impl Supervisor {
     /// restart of the exporter would bring the cause back.
     pub(super) async fn run(
         self,
-        Start { mut history, mut is_restored }: Start,
+        LoopStart { mut history, mut is_restored }: LoopStart,
         mut saver: Option<Saver>,
         stop: watch::Receiver<bool>,
     ) -> History {
-        let (started, mut panics, mut all_panics) = (Instant::now(), 0, 0);
+        let started = Instant::now();
+        let mut panics_in_a_row = 0;
+        let mut all_panics = 0;
+
         loop {
             let mut poller =
                 Poller::new(&self.cluster, self.poll, history, self.context.clone()).with_small_snapshots();
@@ -74,32 +74,48 @@ impl Supervisor {
             };
             let polls = AssertUnwindSafe(poller.run_with_history(publish, wait_until_set(stop.clone())));
             let ended = polls.catch_unwind().await;
+
             let has_result = results.has_changed().unwrap_or(false);
             history = poller.into_history();
             let Err(panic) = ended else {
                 // Without a result, the history is that of the file, or a panic has left it half updated.
-                if let Some(saver) = saver.filter(|_| has_result) {
+                if has_result && let Some(saver) = saver {
                     saver.save(&history);
                 }
                 return history;
             };
-            (panics, all_panics) = (if has_result { 1 } else { panics + 1 }, all_panics + 1);
-            is_restored &= started.elapsed() < STATE_SUSPECTED_FOR;
-            if panics > 1 || (is_restored && all_panics >= MAX_PANICS_WITH_STATE) {
-                history = History::default();
-                saver.iter_mut().filter(|_| is_restored).for_each(Saver::reject_file);
+
+            panics_in_a_row = if has_result { 1 } else { panics_in_a_row + 1 };
+            all_panics += 1;
+            if started.elapsed() >= STATE_SUSPECTED_FOR {
                 is_restored = false;
             }
-            let pause = pause(panics, self.poll.interval);
-            self.context.counters.panics.inc();
-            self.published.poll_ended(Instant::now() + pause);
-            let (cluster, panic) = (&*self.cluster.name, panic_message(&*panic));
-            tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the poll loop panicked");
+            let is_history_suspected =
+                panics_in_a_row > 1 || (is_restored && all_panics >= MAX_PANICS_WITH_STATE);
+            if is_history_suspected {
+                history = History::default();
+                if is_restored && let Some(saver) = &mut saver {
+                    saver.reject_file();
+                }
+                is_restored = false;
+            }
+
+            let pause = choose_restart_pause(panics_in_a_row, self.poll.interval);
+            self.report_panic(panic_message(&*panic), pause);
+
             tokio::select! {
                 () = wait_until_set(stop.clone()) => return history,
                 () = sleep(pause) => {}
             }
         }
+    }
+
+    /// Counts and logs a panic, and lets the health check expect no poll during the `pause`.
+    fn report_panic(&self, panic: &str, pause: Duration) {
+        self.context.counters.panics.inc();
+        self.published.poll_ended(Instant::now() + pause);
+        let cluster = &*self.cluster.name;
+        tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster, panic, again_in = ?pause, "the poll loop panicked");
     }
 
     fn publish(&self, mut result: PollResult, history: &History, saver: &mut Option<Saver>) {
@@ -111,32 +127,5 @@ impl Supervisor {
         if let Some(saver) = saver {
             saver.save_if_due(&result, history);
         }
-    }
-}
-
-/// The pause before the next start, after `panics` panics without a result in between: one poll interval after the first,
-/// then doubled each time.
-fn pause(panics: u32, interval: Duration) -> Duration {
-    let doubled = interval.saturating_mul(1 << (panics.saturating_sub(1)).min(16));
-    doubled.min(MAX_PAUSE.max(interval))
-}
-
-/// The message of a panic.
-fn panic_message(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pause_doubles_from_one_interval_to_a_minute() {
-        let seconds = |interval: u64| {
-            [1, 2, 3, 4, 5, 6, u32::MAX].map(|panics| pause(panics, Duration::from_secs(interval)).as_secs())
-        };
-        assert_eq!(seconds(5), [5, 10, 20, 40, 60, 60, 60]);
-        assert_eq!(seconds(300), [300; 7]);
     }
 }

@@ -78,7 +78,8 @@ pub struct StateFile {
 impl StateFile {
     /// Names the file, and does not use the disk yet.
     pub fn new(directory: &Path, cluster: &Arc<str>) -> Self {
-        let (directory, stem) = (directory.to_owned(), to_file_stem(cluster));
+        let directory = directory.to_owned();
+        let stem = to_file_stem(cluster);
         Self { cluster: Arc::clone(cluster), directory, stem, lock: None, is_replaceable: false }
     }
 
@@ -109,7 +110,9 @@ impl StateFile {
             self.set_aside(&error)?;
         }
         self.is_replaceable = true;
-        let (temporary, path) = (self.hidden_path("tmp"), self.path("json"));
+
+        let temporary = self.hidden_path("tmp");
+        let path = self.path("json");
         let saved = match write_new(&temporary, state) {
             Ok(size) if size > MAX_SIZE => Err(FileError::TooLarge),
             Ok(size) => fs::rename(&temporary, &path).map(|()| size as usize).map_err(cannot("write", &path)),
@@ -125,7 +128,8 @@ impl StateFile {
     /// Sets the file aside, or else reports that it is not used.
     pub(super) fn reject(&mut self, error: &FileError) {
         if self.lock().and_then(|()| self.set_aside(error)).is_err() {
-            let (cluster, path) = (&*self.cluster, self.path("json"));
+            let cluster = &*self.cluster;
+            let path = self.path("json");
             tracing::warn!(event = log_message::STATE_NOT_READ, cluster, file = %path.display(), %error, "state file not read");
         }
     }
@@ -144,9 +148,12 @@ impl StateFile {
         if self.lock.as_ref().is_some_and(|lock| is_same_file(lock, &path)) {
             return Ok(());
         }
-        (self.lock, self.is_replaceable) = (None, false);
+
+        self.lock = None;
+        self.is_replaceable = false;
         let created = DirBuilder::new().recursive(true).mode(0o700).create(&self.directory);
         created.map_err(cannot("create the directory", &self.directory))?;
+
         // Without `read`, opening a pipe would block.
         let opened = File::options().read(true).append(true).create(true).mode(0o600).open(&path);
         let lock = opened.map_err(cannot("write", &path))?;
@@ -166,7 +173,8 @@ impl StateFile {
     /// Renames the file. A newer one has a name of its own, so that no damaged one replaces it.
     fn set_aside(&self, error: &FileError) -> Result<(), FileError> {
         let is_newer = matches!(error, FileError::Content(StateError::Newer(_)));
-        let (path, aside) = (self.path("json"), self.path(if is_newer { "newer" } else { "damaged" }));
+        let path = self.path("json");
+        let aside = self.path(if is_newer { "newer" } else { "damaged" });
         // A file cannot replace a directory. One that has content stays, and the error names it.
         drop(fs::remove_dir(&aside));
         if fs::symlink_metadata(&path).is_ok_and(|found| found.is_dir()) {
@@ -199,9 +207,11 @@ pub(super) fn read_bytes(path: &Path) -> Result<Option<(Vec<u8>, WallTime)>, Fil
     if metadata.len() > MAX_SIZE {
         return Err(FileError::TooLarge);
     }
+
     let mut bytes = Vec::with_capacity(metadata.len() as usize);
     let read = File::open(path).and_then(|file| file.take(MAX_SIZE).read_to_end(&mut bytes));
     read.map_err(cannot("read", path))?;
+
     let saved_at = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     let saved_at = WallTime(saved_at.unwrap_or_default().as_micros() as u64);
     Ok(Some((bytes, saved_at)))

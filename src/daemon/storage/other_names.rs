@@ -36,12 +36,14 @@ impl KnownFiles {
     pub(super) fn read(directory: &Path, configured: &[Arc<Cluster>]) -> Self {
         let mut files = Vec::new();
         for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-            let (name, path) = (entry.file_name(), entry.path());
+            let name = entry.file_name();
+            let path = entry.path();
             let Some(stem) = name.to_str().and_then(|name| name.strip_suffix(super::STATE_ENDING)) else {
                 continue;
             };
             let Ok(Some((bytes, _))) = read_bytes(&path) else { continue };
             let Some(identity) = StateIdentity::from_bytes(&bytes) else { continue };
+
             let with_seed = configured.iter().filter(|cluster| cluster.has_any_seed(&identity.seeds));
             let wanted_by = with_seed.map(|cluster| to_file_stem(&cluster.name)).collect();
             files.push(KnownFile { path, stem: stem.to_owned(), identity, wanted_by });

@@ -34,7 +34,7 @@ const MAX_SAVE_TIME: Duration = Duration::from_secs(30);
 
 /// How the last save has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum SaveOutcome {
     Running,
     Saved,
     Failed,
@@ -42,7 +42,7 @@ pub(super) enum Outcome {
 
 /// What to do after a poll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum SaveAction {
     Wait,
     Save,
     /// Report that the last save does not end.
@@ -109,21 +109,30 @@ impl SaveSchedule {
         now: MonotonicTime,
         interval: Duration,
         facts: &Facts,
-        outcome: Outcome,
-    ) -> Action {
-        let Some((saved_at, saved)) = &self.last else { return Action::Save };
-        let age = now.duration_since(*saved_at);
-        match outcome {
-            Outcome::Running if now.duration_since(self.waiting_since) >= MAX_SAVE_TIME => {
-                self.waiting_since = now;
-                Action::ReportHang
+        outcome: SaveOutcome,
+    ) -> SaveAction {
+        let Some((saved_at, saved)) = &self.last else { return SaveAction::Save };
+        if matches!(outcome, SaveOutcome::Running) {
+            if now.duration_since(self.waiting_since) < MAX_SAVE_TIME {
+                return SaveAction::Wait;
             }
-            Outcome::Running => Action::Wait,
-            _ if age < facts.min_pause() => Action::Wait,
-            _ if facts.has_failures && age >= PAUSE_DURING_HARM => Action::Save,
-            Outcome::Saved if age + interval <= MAX_PAUSE && !facts.differ_from(saved) => Action::Wait,
-            Outcome::Saved | Outcome::Failed => Action::Save,
+            self.waiting_since = now;
+            return SaveAction::ReportHang;
         }
+
+        let age = now.duration_since(*saved_at);
+        if age < facts.min_pause() {
+            return SaveAction::Wait;
+        }
+        if facts.has_failures && age >= PAUSE_DURING_HARM {
+            return SaveAction::Save;
+        }
+        if matches!(outcome, SaveOutcome::Failed) {
+            return SaveAction::Save;
+        }
+
+        let is_too_old_at_next_poll = age + interval > MAX_PAUSE;
+        if is_too_old_at_next_poll || facts.differ_from(saved) { SaveAction::Save } else { SaveAction::Wait }
     }
 
     /// Records that the save of the poll at `now` has begun.
@@ -147,7 +156,8 @@ mod tests {
     }
 
     fn alert(is_due: bool, text: &str) -> Alert {
-        let (place, text) = (AlertPlace::default(), Some(text.into()));
+        let place = AlertPlace::default();
+        let text = Some(text.into());
         Alert {
             check: "data_lost",
             severity: Severity::P1,
@@ -161,8 +171,8 @@ mod tests {
 
     /// Polls once a second for 400 s. `change` gets the second before each poll. Returns the seconds with this action.
     fn run(
-        wanted: Action,
-        outcome: impl Fn(u64) -> Outcome,
+        wanted: SaveAction,
+        outcome: impl Fn(u64) -> SaveOutcome,
         change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>),
     ) -> Vec<u64> {
         let (mut schedule, mut history, mut alerts) = <(SaveSchedule, HistorySummary, Vec<Alert>)>::default();
@@ -170,10 +180,10 @@ mod tests {
         let mut seconds = Vec::new();
         for second in 0..400 {
             change(second, &mut history, &mut alerts);
-            let (now, facts) =
-                (MonotonicTime::from_seconds(second as f64), Facts::new(&history, &alerts, &[]));
+            let now = MonotonicTime::from_seconds(second as f64);
+            let facts = Facts::new(&history, &alerts, &[]);
             let action = schedule.decide(now, Duration::from_secs(1), &facts, outcome(second));
-            if action == Action::Save {
+            if action == SaveAction::Save {
                 schedule.record_save(now, facts);
             }
             seconds.extend((action == wanted).then_some(second));
@@ -182,7 +192,7 @@ mod tests {
     }
 
     fn saves(change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>)) -> Vec<u64> {
-        run(Action::Save, |_| Outcome::Saved, change)
+        run(SaveAction::Save, |_| SaveOutcome::Saved, change)
     }
 
     type Change = fn(&mut HistorySummary, &mut Vec<Alert>);
@@ -248,8 +258,8 @@ mod tests {
         schedule.record_save(MonotonicTime::default(), facts.clone());
         let actions = [14.0, 15.0]
             .map(MonotonicTime::from_seconds)
-            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, Outcome::Saved));
-        assert_eq!(actions, [Action::Wait, Action::Save]);
+            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, SaveOutcome::Saved));
+        assert_eq!(actions, [SaveAction::Wait, SaveAction::Save]);
     }
 
     #[test]
@@ -261,7 +271,9 @@ mod tests {
     fn saves_large_clusters_less_often() {
         for (nodes, expected) in [(6, [0, 5, 10]), (100, [0, 5, 10]), (1000, [0, 30, 60])] {
             let seconds = saves(|_, history, _| {
-                (history.key_histories.len() as u16..nodes).for_each(|node| set_keys(history, node, 0));
+                for node in history.key_histories.len() as u16..nodes {
+                    set_keys(history, node, 0);
+                }
                 history.event_log = Arc::default();
             });
             assert_eq!(seconds[..3], expected, "{nodes} nodes");
@@ -270,16 +282,16 @@ mod tests {
 
     #[test]
     fn repeats_a_failed_save_without_a_change() {
-        let outcome = |second| if second <= 12 { Outcome::Failed } else { Outcome::Saved };
-        assert_eq!(run(Action::Save, outcome, |_, _, _| {}), [0, 5, 10, 190, 370]);
+        let outcome = |second| if second <= 12 { SaveOutcome::Failed } else { SaveOutcome::Saved };
+        assert_eq!(run(SaveAction::Save, outcome, |_, _, _| {}), [0, 5, 10, 190, 370]);
     }
 
     #[test]
     fn reports_a_save_that_hangs_and_saves_the_change_afterwards() {
-        let outcome = |second| if second < 100 { Outcome::Running } else { Outcome::Saved };
+        let outcome = |second| if second < 100 { SaveOutcome::Running } else { SaveOutcome::Saved };
         let change =
             |second, history: &mut _, _: &mut _| set_keys(history, 0, if second < 9 { 1000 } else { 0 });
-        assert_eq!(run(Action::ReportHang, outcome, change), [30, 60, 90]);
-        assert_eq!(run(Action::Save, outcome, change), [0, 100, 280]);
+        assert_eq!(run(SaveAction::ReportHang, outcome, change), [30, 60, 90]);
+        assert_eq!(run(SaveAction::Save, outcome, change), [0, 100, 280]);
     }
 }

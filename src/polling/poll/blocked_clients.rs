@@ -61,11 +61,13 @@ impl BlockedClientReader {
 
     /// Starts to query the nodes whose lists are due.
     pub(super) fn read_suspects(&mut self, result: &PollResult, connector: &Arc<Connector>) {
-        let (pauses, longest) = (&result.history.write_pauses, MAX_WAIT.min(result.interval * 3 / 5));
+        let pauses = &result.history.write_pauses;
+        let longest = MAX_WAIT.min(result.interval * 3 / 5);
         for owner in pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
             if self.tasks.len() < MAX_LISTS && self.nodes.insert(owner.id) {
                 let wait = if pauses.to_watch.contains(&owner.id) { longest } else { Duration::ZERO };
-                let (owner, connector) = (owner.clone(), Arc::clone(connector));
+                let owner = owner.clone();
+                let connector = Arc::clone(connector);
                 self.tasks
                     .spawn(async move { (owner.id, read_blocked_clients(&owner, connector, wait).await) });
             }
@@ -73,25 +75,29 @@ impl BlockedClientReader {
     }
 }
 
-/// Counts the blocked clients. They count as paused only if nothing is written from the poll until a moment after the list. If there
-/// are none, it waits so long for another blocked client.
+/// Counts the blocked clients of a primary. Clients count as paused only if the primary writes nothing from the poll until a moment
+/// after CLIENT LIST. If no client is paused, the primary is watched for up to `wait`, in case a further client gets blocked.
 async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: Duration) -> ListResult {
     let (mut clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
-    let changes = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
+    let changes_at_poll = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
     let until = Instant::now() + wait;
+
     while clients.paused > 0 || Instant::now() < until {
         tokio::time::sleep(CONFIRMATION_TIME).await;
         let info = query_info(&mut client).await;
-        if Some(info.count_changes().ok_or(ListFailure::Failed)?) > changes {
+        let changes = info.count_changes().ok_or(ListFailure::Failed)?;
+        let may_have_written = changes_at_poll.is_none_or(|at_poll| changes > at_poll);
+        if may_have_written {
             return Ok(BlockedClients { paused: 0, ..clients });
         }
         if clients.paused > 0 {
             break;
         }
-        if info.unsigned("blocked_clients") > Some(clients.waiting) {
-            let list = client.list_clients().await;
-            clients =
-                parse_blocked_clients(list.as_deref().and_then(Reply::bytes).ok_or(ListFailure::Failed)?);
+
+        if info.unsigned("blocked_clients").is_some_and(|blocked| blocked > clients.waiting) {
+            let reply = client.list_clients().await;
+            let list = reply.as_deref().and_then(Reply::bytes).ok_or(ListFailure::Failed)?;
+            clients = parse_blocked_clients(list);
         }
     }
     Ok(clients)

@@ -84,8 +84,10 @@ impl HostNameReader {
         if !self.task.is_empty() || self.cluster.service.skips_name_lookups {
             return;
         }
+
         self.next.retain(|id, _| can_have_name(view, *id));
-        let (mut due, now) = (Vec::new(), view.polled_at);
+        let mut due = Vec::new();
+        let now = view.polled_at;
         let members = view.members.iter().filter(|member| view.hostname_of(member).is_none());
         let outside = view.list_empty_servers().map(|server| (server.id, server.target.ip()));
         for (id, ip) in members.map(|member| (member.id, member.ip())).chain(outside) {
@@ -93,6 +95,7 @@ impl HostNameReader {
             let Some(ip) = ip.filter(|ip| *ip != Ipv4Addr::LOCALHOST && *ip != Ipv6Addr::LOCALHOST) else {
                 continue;
             };
+
             let known = self.next.get(&id).filter(|next| next.ip == ip).copied();
             let NextLookup { at, pause, .. } =
                 known.unwrap_or(NextLookup { ip, at: now, pause: FIRST_PAUSE });
@@ -102,8 +105,10 @@ impl HostNameReader {
                 due.push((id, ip));
             }
         }
+
         if !due.is_empty() {
-            let (resolver, cluster) = (Arc::clone(&self.resolver), Arc::clone(&self.cluster));
+            let resolver = Arc::clone(&self.resolver);
+            let cluster = Arc::clone(&self.cluster);
             let addresses =
                 due.iter().map(|(id, ip)| (*ip, view.member(*id).is_none_or(Member::is_up))).collect();
             self.task.spawn(async move {
@@ -134,6 +139,7 @@ async fn find_names(
     while let Some((ip, found)) = lookups.next().await {
         names.extend(found.map(|found| (ip, found)));
     }
+
     if addresses.values().any(|is_up| *is_up) {
         addresses.retain(|_, is_up| *is_up);
     }
@@ -141,6 +147,7 @@ async fn find_names(
         if addresses.keys().all(|ip| names.get(ip).is_some_and(|found| !found.is_empty())) {
             break;
         }
+
         let mut lookups = stream::iter(resolver.find_service_hosts(seed).await)
             .map(|host| async move { (resolver.resolve(&Address::new(&host, 0)).await, host) })
             .buffer_unordered(MAX_LOOKUPS);

@@ -66,11 +66,16 @@ impl PolledNodes {
         let nodes = replies.iter().map(ClassifiedReplies::as_pair);
         let snapshots = poll_result::parse_all_nodes_with_causes(nodes, cache, previous);
         let mut polled = Self { replies, snapshots };
+
         if kept == Kept::UsedValues {
-            polled.snapshots.iter_mut().filter_map(Arc::get_mut).for_each(NodeSnapshot::drop_command_texts);
+            for snapshot in polled.snapshots.iter_mut().filter_map(Arc::get_mut) {
+                snapshot.drop_command_texts();
+            }
         }
         if kept != Kept::Replies {
-            polled.replies.iter_mut().for_each(|node| node.replies.command_replies = Vec::new());
+            for node in &mut polled.replies {
+                node.replies.command_replies = Vec::new();
+            }
         }
         polled
     }
@@ -114,10 +119,12 @@ impl Nodes {
 
     /// The nodes whose late replies are examined, with their usual response times.
     pub(super) fn list_pinged(&self, result: &PollResult) -> Vec<PingedNode> {
-        let (service, history) = (&self.connector.cluster.service, &result.history);
+        let service = &self.connector.cluster.service;
+        let history = &result.history;
         if result.view.facts.charges_for_requests() || (service.skips_pings && service.skips_probes) {
             return Vec::new();
         }
+
         let mut nodes = Vec::with_capacity(result.view.members.len());
         for (member, load, requests) in izip!(&result.view.members, &history.loads, &history.requests) {
             let Some(client) = member.snapshot.as_ref().and_then(|it| self.clients.get(&it.target)) else {
@@ -126,6 +133,7 @@ impl Nodes {
             if let Some(usual) = load.usual_response {
                 client.idle.lock().path = Duration::from_secs_f64(usual);
             }
+
             let is_measured = !service.skips_pings && serves_clients(member, requests);
             nodes.push(PingedNode {
                 target: client.target().clone(),
@@ -167,7 +175,9 @@ impl Nodes {
             let client = self.clients.entry(target.clone());
             client.or_insert_with(|| NodeClient::new(target.clone(), Arc::clone(&self.connector)));
         }
-        let (mut connected, unlimited) = (Vec::new(), FuturesUnordered::new());
+
+        let mut connected = Vec::new();
+        let unlimited = FuturesUnordered::new();
         for (target, client) in self.clients.iter_mut().filter(|(target, _)| targets.contains(*target)) {
             if schedule.needs_command_stats(target) || client.idle.lock().has_waited() {
                 client.make_due(CommandId::CommandStats);
@@ -179,6 +189,7 @@ impl Nodes {
             let query = async move { Box::pin(client.query_with_cause(options)).await };
             if is_limited { connected.push(query) } else { unlimited.push(query) }
         }
+
         let limit = ConcurrencyLimit::new(self.settings.concurrency, self.settings.timeout);
         let mut nodes = pin!(select(limit.run_all(connected), unlimited));
         let mut arrived = Arrived { unresolved: unresolved.len(), ..Arrived::default() };
@@ -186,7 +197,8 @@ impl Nodes {
             complete(&mut node);
             arrived.unparsed.push(node);
             if schedule.is_large_cluster && arrived.unparsed.len() == MAX_NODES_INLINE {
-                let (batch, previous) = (std::mem::take(&mut arrived.unparsed), history.last_view.as_deref());
+                let batch = std::mem::take(&mut arrived.unparsed);
+                let previous = history.last_view.as_deref();
                 arrived.parsed.append(PolledNodes::parse(
                     batch,
                     &mut history.parse_cache,
@@ -195,7 +207,10 @@ impl Nodes {
                 ));
             }
         }
-        unresolved.iter_mut().for_each(complete);
+
+        for seed in &mut unresolved {
+            complete(seed);
+        }
         arrived.unparsed.append(&mut unresolved);
         arrived
     }
@@ -209,17 +224,21 @@ impl Nodes {
     ) -> PolledNodes {
         polled.append(self.parse_replies(history, unparsed).await);
         polled.sort(polled.snapshots.len() - unresolved);
+
         if schedule.is_large_cluster {
             self.renew_tables(&mut polled, schedule, history).await;
         } else {
-            polled.snapshots.iter().for_each(|snapshot| schedule.record_query(snapshot));
+            for snapshot in &polled.snapshots {
+                schedule.record_query(snapshot);
+            }
         }
         polled
     }
 
     async fn parse_replies(&self, history: &mut History, replies: Vec<ClassifiedReplies>) -> PolledNodes {
         // If this future is dropped early, the history loses only parsed replies, which can be parsed again.
-        let (mut cache, previous) = (std::mem::take(&mut history.parse_cache), history.last_view.clone());
+        let mut cache = std::mem::take(&mut history.parse_cache);
+        let previous = history.last_view.clone();
         let kept = self.kept;
         let parsing = self.worker.run(replies.len(), move || {
             (PolledNodes::parse(replies, &mut cache, previous.as_deref(), kept), cache)
@@ -236,16 +255,21 @@ impl Nodes {
         schedule: &mut Schedule,
         history: &mut History,
     ) {
-        let (latest_start, half) = (Instant::now() + self.settings.timeout / 2, self.settings.timeout / 2);
+        let half = self.settings.timeout / 2;
+        let latest_start = Instant::now() + half;
+
         schedule.choose_tables(&polled.snapshots, history.last_view.as_deref());
         let due = schedule.list_due_tables(&polled.snapshots);
         let changes = self.query_tables(due, polled, schedule, history, latest_start).await;
+
         schedule.spread_changes(&polled.snapshots, &changes);
         let due = schedule.list_due_tables(&polled.snapshots);
         self.query_tables(due, polled, schedule, history, latest_start).await;
+
         let claimants = schedule.list_claimants(&polled.snapshots);
         let changes = self.query_tables(claimants, polled, schedule, history, Instant::now() + half).await;
         schedule.spread_changes(&polled.snapshots, &changes);
+
         for snapshot in polled.snapshots.iter_mut().filter(|it| schedule.is_table_outdated(&it.target)) {
             Arc::make_mut(snapshot).is_table_outdated = true;
         }
@@ -279,6 +303,7 @@ impl Nodes {
                 });
             }
         }
+
         let limit = ConcurrencyLimit::new(LARGE_REPLIES_AT_ONCE, self.settings.timeout);
         // Parsed as they arrive: a thousand unparsed tables would take a hundred megabytes.
         let mut arrived = pin!(limit.run_all(queries));
@@ -289,17 +314,16 @@ impl Nodes {
             let mut snapshot =
                 add_growing_replies(first, &node.replies, node.error_cause, &mut history.parse_cache);
             schedule.record_query(&snapshot);
+
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
                 // A table that was known to be outdated shows nothing about those that were read since.
-                if !history
-                    .last_view
-                    .as_ref()
-                    .and_then(|view| view.member(now.myself))
-                    .is_some_and(Member::has_outdated_table)
-                {
-                    changes.add(then, now, history.last_view.as_deref());
+                let last_view = history.last_view.as_deref();
+                let member = last_view.and_then(|view| view.member(now.myself));
+                if !member.is_some_and(Member::has_outdated_table) {
+                    changes.add(then, now, last_view);
                 }
             }
+
             if self.kept == Kept::UsedValues {
                 snapshot.share_pongs();
             }

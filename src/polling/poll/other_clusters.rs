@@ -40,8 +40,11 @@ impl OtherClusters {
         if index.has_ids(cluster, ids) {
             return;
         }
+
         index.remove(cluster);
-        ids.iter().for_each(|id| index.clusters.entry(*id).or_default().push(Arc::clone(cluster)));
+        for id in ids {
+            index.clusters.entry(*id).or_default().push(Arc::clone(cluster));
+        }
         index.ids.insert(Arc::clone(cluster), Arc::new(ids.clone()));
     }
 
@@ -86,6 +89,7 @@ impl OtherClusters {
         if is_current && !own_ids.is_empty() && index.has_ids(cluster, own_ids) {
             return None;
         }
+
         last.0 = Some((index.version, now));
         let others = index.ids.iter().filter(|(name, _)| ***name != *cluster);
         Some(others.map(|(name, ids)| (Arc::clone(name), Arc::clone(ids))).collect())
@@ -128,7 +132,9 @@ mod tests {
 
     fn index(clusters: &[(&str, &str)]) -> OtherClusters {
         let index = OtherClusters::default();
-        clusters.iter().for_each(|(name, digits)| index.set_ids(&Arc::from(*name), &ids(digits)));
+        for (name, digits) in clusters {
+            index.set_ids(&Arc::from(*name), &ids(digits));
+        }
         index
     }
 
@@ -150,7 +156,8 @@ mod tests {
 
     #[test]
     fn lists_all_clusters_after_a_change_and_after_ten_minutes() {
-        let (index, mut last) = (index(&[("a", "1"), ("b", "2"), ("c", "3")]), LastCompleteList::default());
+        let index = index(&[("a", "1"), ("b", "2"), ("c", "3")]);
+        let mut last = LastCompleteList::default();
         let mut list = |digits, seconds| {
             let now = MonotonicTime::from_seconds(seconds);
             index.list_all_if_due("a", &ids(digits), now, &mut last).map(names)

@@ -18,7 +18,7 @@ use rce_cluster::model::time::WallClock;
 /// Number of nodes that one message names.
 const MAX_NODES: usize = 20;
 
-enum Message {
+enum ProblemMessage {
     Event(LoggedEvent),
     Alert(Alert),
     IncidentEnded(Arc<Incident>),
@@ -29,22 +29,25 @@ enum Message {
 pub(super) struct ProblemLog {
     due_alerts: Vec<Alert>,
     open_incidents: BTreeSet<u64>,
-    limit: FloodLimit<Message>,
+    limit: FloodLimit<ProblemMessage>,
 }
 
 impl ProblemLog {
     /// Logs what is new in a poll.
     pub(super) fn log_changes(&mut self, result: &PollResult) {
-        let (cluster, now, clock) = (&*result.cluster, result.view.polled_at, result.view.wall_clock);
+        let cluster = &*result.cluster;
+        let now = result.view.polled_at;
+        let clock = result.view.wall_clock;
         for (message, suppressed) in self.limit.release(now) {
             message.write(cluster, clock, Some(suppressed));
         }
-        let events = result.history.event_log.list_seen_at(now).into_iter().cloned().map(Message::Event);
-        let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(Message::Alert);
+
+        let events =
+            result.history.event_log.list_seen_at(now).into_iter().cloned().map(ProblemMessage::Event);
+        let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(ProblemMessage::Alert);
         for message in events.chain(alerts).chain(self.find_ended_incidents(&result.incidents)) {
-            if let Some(message) =
-                message.find_topic().and_then(|topic| self.limit.admit(topic, message, now))
-            {
+            let Some(topic) = message.find_topic() else { continue };
+            if let Some(message) = self.limit.admit(topic, message, now) {
                 message.write(cluster, clock, None);
             }
         }
@@ -61,7 +64,10 @@ impl ProblemLog {
                 .any(|it| it.check == due.check && !it.is_due && it.place == AlertPlace::default()),
         };
         let mut changed = Vec::from_iter(self.due_alerts.extract_if(.., has_ended));
-        changed.iter_mut().for_each(|alert| alert.is_due = false);
+        for alert in &mut changed {
+            alert.is_due = false;
+        }
+
         for alert in alerts.iter().filter(|alert| alert.is_due) {
             if !self.due_alerts.iter().any(|known| is_same(known, alert)) {
                 self.due_alerts.push(Alert { text: None, ..alert.clone() });
@@ -71,18 +77,18 @@ impl ProblemLog {
         changed
     }
 
-    fn find_ended_incidents(&mut self, incidents: &[Arc<Incident>]) -> Vec<Message> {
+    fn find_ended_incidents(&mut self, incidents: &[Arc<Incident>]) -> Vec<ProblemMessage> {
         let open =
             incidents.iter().filter(|incident| incident.ended_at.is_none() && incident.first_alert.is_some());
         let open = open.map(|incident| incident.id);
         let before = std::mem::replace(&mut self.open_incidents, open.collect());
         let ended =
             incidents.iter().filter(|incident| incident.ended_at.is_some() && before.contains(&incident.id));
-        ended.cloned().map(Message::IncidentEnded).collect()
+        ended.cloned().map(ProblemMessage::IncidentEnded).collect()
     }
 }
 
-impl Message {
+impl ProblemMessage {
     /// What it is about, for the limit on messages; `None` if it is not logged here.
     fn find_topic(&self) -> Option<String> {
         Some(match self {
@@ -113,11 +119,14 @@ impl Message {
 }
 
 fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
-    let (node, text) = (record.event.topic(), record.event.to_phrase(None).map(|phrase| phrase.to_string()));
+    let node = record.event.topic();
+    let text = record.event.to_phrase(None).map(|phrase| phrase.to_string());
     let text = text.unwrap_or_default();
+
     match &record.event {
         Event::FindingOpened { check, severity, subject, summary } => {
-            let (priority, shard) = (severity.as_str(), subject.shard.as_deref());
+            let priority = severity.as_str();
+            let shard = subject.shard.as_deref();
             tracing::warn!(
                 event = log_message::FINDING_OPENED,
                 cluster,
@@ -131,7 +140,9 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::FindingClosed { check, severity, subject, since, reason } => {
-            let (priority, shard, ending) = (severity.as_str(), subject.shard.as_deref(), reason.as_str());
+            let priority = severity.as_str();
+            let shard = subject.shard.as_deref();
+            let ending = reason.as_str();
             let seconds = record.seen_at.seconds_since(*since).round() as u64;
             tracing::info!(
                 event = log_message::FINDING_CLOSED,
@@ -158,7 +169,8 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::KeysEvicted(eviction) => {
-            let (share, cause) = (round(eviction.share.into()), eviction.cause.as_str());
+            let share = round(eviction.share.into());
+            let cause = eviction.cause.as_str();
             tracing::warn!(
                 event = log_message::KEYS_EVICTED,
                 cluster,
@@ -170,7 +182,8 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::NodeStalled(stall) => {
-            let (command, seconds) = (stall.command(), round(stall.seconds));
+            let command = stall.command();
+            let seconds = round(stall.seconds);
             tracing::warn!(
                 event = log_message::NODE_STALLED,
                 cluster,
@@ -182,7 +195,8 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
             );
         }
         Event::NodeRestarted(restart) => {
-            let (sign, memory_bytes) = (restart.sign.map(RestartSign::as_str), restart.last_seen.memory);
+            let sign = restart.sign.map(RestartSign::as_str);
+            let memory_bytes = restart.last_seen.memory;
             tracing::warn!(
                 event = log_message::NODE_RESTARTED,
                 cluster,
@@ -221,9 +235,11 @@ fn describe_subject(subject: &Subject) -> String {
 }
 
 fn log_alert(cluster: &str, alert: &Alert, suppressed: Option<u64>) {
-    let (check, priority) = (alert.check, alert.severity.as_str());
-    let [shard, node] =
-        [&alert.place.shard, &alert.place.node].map(|name| Some(&**name).filter(|name| !name.is_empty()));
+    let check = alert.check;
+    let priority = alert.severity.as_str();
+    let shard = Some(&*alert.place.shard).filter(|name| !name.is_empty());
+    let node = Some(&*alert.place.node).filter(|name| !name.is_empty());
+
     if alert.is_due {
         tracing::warn!(
             event = log_message::ALERT_DUE,

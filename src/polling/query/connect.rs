@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use super::auth::{Login, list_logins};
 use super::connection::Connection;
 use super::connection_totals::ConnectionTotals;
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::open_files::{classify_out_of_files, create_tcp_socket, create_unix_socket};
 use super::password_command::PasswordCommand;
 use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
@@ -58,12 +58,12 @@ impl Connector {
     pub fn new(cluster: Arc<Cluster>, timeout: Duration, resolver: Arc<Resolver>) -> Self {
         let tls = cluster.tls.clone().map(|tls| TlsClient::new(tls, &cluster.seeds));
         let password_command = cluster.credentials.password_command.clone().map(PasswordCommand::new);
-        let (max_backoff, counters) = (Duration::MAX, Arc::default());
+
         Self {
             cluster,
             timeout,
-            max_backoff,
-            counters,
+            max_backoff: Duration::MAX,
+            counters: Arc::default(),
             resolver,
             tls,
             fallback: TlsFallback::default(),
@@ -116,7 +116,7 @@ impl Connector {
     }
 
     fn current_tls(&self) -> Option<&TlsClient> {
-        self.tls.as_ref().filter(|_| !self.fallback.is_plain())
+        if self.fallback.is_plain() { None } else { self.tls.as_ref() }
     }
 
     /// Uses TLS again if a plain connection has failed with this cause because the server speaks TLS.
@@ -129,7 +129,7 @@ impl Connector {
         let test = async { Some(speaks_tls(connect_any(addresses, deadline).await.ok()?).await) };
         if self.fallback.is_plain()
             && matches!(cause, ErrorCause::TlsPort | ErrorCause::ConnectionClosed)
-            && deadline.run(Step::Connect, test).await == Ok(Some(true))
+            && deadline.run(QueryStep::Connect, test).await == Ok(Some(true))
         {
             self.fallback.switch_to_tls();
         }
@@ -159,6 +159,7 @@ impl Connector {
                 "this looks like a proxy: it replies to PING, and closes the connection at other commands";
             return Some(QueryError::Unsupported(text.to_owned()).with_cause(ErrorCause::Proxy));
         }
+
         let is_tls = !self.uses_tls() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
         is_tls.then(tls_port_error)
     }
@@ -193,7 +194,7 @@ impl Connector {
             }
             (Target::Unix(path), _) => {
                 let connect = async { create_unix_socket()?.connect(path).await };
-                let stream = deadline.run(Step::Connect, connect).await?.map_err(|error| {
+                let stream = deadline.run(QueryStep::Connect, connect).await?.map_err(|error| {
                     let cause = ErrorCause::from_io_error(&error);
                     classify_out_of_files(&error)
                         .unwrap_or_else(|| QueryError::Connect(error.to_string()).with_cause(cause))
@@ -206,6 +207,7 @@ impl Connector {
             }
             (Target::Tcp(address), Some(tls)) => self.connect_tls(tls, address, addresses, deadline).await?,
         };
+
         self.totals.update(target, |totals| totals.certificate_expiry = opened.1);
         Ok(opened)
     }
@@ -222,6 +224,7 @@ impl Connector {
         let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
         let target = Target::Tcp(address.clone());
         let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
+
         // On a plain port a server waits for the end of a line, and cannot be told from one that hangs.
         let test_late = async {
             tokio::time::sleep(deadline.remaining() / 2).await;
@@ -233,7 +236,8 @@ impl Connector {
                 true = test_late, if may_be_plain => Err(plain_port_error().into()),
             }
         };
-        let error = match deadline.run(Step::Handshake, handshake).await? {
+
+        let error = match deadline.run(QueryStep::Handshake, handshake).await? {
             Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
             Err(HandshakeError { reason, expired_at }) => {
                 if expired_at.is_some() {
@@ -242,12 +246,14 @@ impl Connector {
                 reason
             }
         };
+
         // With any other cause, such as a certificate, the server has shown that it speaks TLS.
         let may_lack_tls =
             matches!(error.cause, ErrorCause::PlainPort | ErrorCause::UnusableTlsFile | ErrorCause::Other);
         if !(is_ambiguous && may_lack_tls && is_plain_port(addresses, deadline).await) {
             return Err(error);
         }
+
         self.fallback.switch_to_plain(&self.cluster)?;
         Ok(without_tls(connect_any(addresses, deadline).await?))
     }
@@ -265,8 +271,9 @@ impl Connector {
             Ok(Ok(resolved)) => *known = resolved,
             _ if !known.is_empty() => {}
             Ok(Err(error)) => return Err(error.into()),
-            Err(_) => return Err(deadline.missed(Step::Resolve)),
+            Err(_) => return Err(deadline.missed(QueryStep::Resolve)),
         }
+
         let stream = connect_any(known, deadline).await?;
         self.totals.update(&Target::Tcp(address.clone()), |totals| totals.connections += 1);
         Ok(stream)
@@ -283,13 +290,14 @@ fn without_tls(stream: TcpStream) -> OpenStream {
 /// Whether a server replies without TLS before the deadline.
 async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
     let Ok(stream) = connect_any(addresses, deadline).await else { return false };
-    deadline.run(Step::FirstReply, speaks_resp(stream)).await == Ok(true)
+    deadline.run(QueryStep::FirstReply, speaks_resp(stream)).await == Ok(true)
 }
 
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets
 /// leaves time for the others.
 async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<TcpStream, ClassifiedError> {
-    let (mut errors, mut cause) = (Vec::new(), ErrorCause::Other);
+    let mut errors = Vec::new();
+    let mut cause = ErrorCause::Other;
     for (tried, address) in addresses.iter().enumerate() {
         let timeout = deadline.remaining() / (addresses.len() - tried) as u32;
         let connect = async { create_tcp_socket(address)?.connect(*address).await };
@@ -312,8 +320,9 @@ async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<Tcp
             Err(_) => errors.push(format!("{address}: no reply")),
         }
     }
+
     if deadline.remaining().is_zero() {
-        return Err(deadline.missed(Step::Connect));
+        return Err(deadline.missed(QueryStep::Connect));
     }
     Err(QueryError::Connect(errors.join("; ")).with_cause(cause))
 }

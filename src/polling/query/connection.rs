@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
@@ -140,15 +140,22 @@ impl Connection {
 
     /// Reads as much of the reply to that PING as has arrived.
     pub(super) fn read_pong(&mut self) -> PingState {
+        if self.ping != PingState::Sent {
+            return self.ping;
+        }
+
         let mut buffer = [0; 512];
-        if self.ping == PingState::Sent
-            && let Some(size) = self.stream.read(&mut buffer).now_or_never()
-        {
-            match &buffer[..size.unwrap_or(0)] {
-                b"+PONG\r\n" => self.ping = PingState::Ready,
-                [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
-                part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
-                _ => (self.ping, self.is_broken) = (PingState::Refused, true),
+        let Some(size) = self.stream.read(&mut buffer).now_or_never() else { return self.ping };
+        match &buffer[..size.unwrap_or(0)] {
+            b"+PONG\r\n" => self.ping = PingState::Ready,
+            // Any other single line, such as an error, leaves the connection usable.
+            [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
+            // The end of the line has not arrived yet.
+            part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
+            // The connection was closed, or the bytes are no reply to one PING.
+            _ => {
+                self.ping = PingState::Refused;
+                self.is_broken = true;
             }
         }
         self.ping
@@ -160,10 +167,13 @@ impl Connection {
         request.reserve();
         match commands {
             Commands::Due(options, cluster) => self.add_due(&mut request, options, cluster),
-            Commands::Only(commands) => commands
-                .iter()
-                .filter(|id| !self.last_replies.is_denied(**id))
-                .for_each(|id| request.add(*id)),
+            Commands::Only(commands) => {
+                for &id in commands {
+                    if !self.last_replies.is_denied(id) {
+                        request.add(id);
+                    }
+                }
+            }
             Commands::KeyCount(slots) => {
                 request.add(CommandId::DbSize);
                 request.add_slot_keys(slots);
@@ -171,6 +181,7 @@ impl Connection {
             }
             Commands::SlotStatistics(first, last) => request.add_slot_statistics(first, last),
         }
+
         self.requests += 1;
         if !self.last_replies.is_denied(CommandId::Ping) {
             request.add_marker(self.requests);
@@ -183,13 +194,14 @@ impl Connection {
             self.last_replies.expire_denials(system_clock::now());
         }
         if !options.tables {
-            // These come with requests of their own.
+            // The replies that grow with the cluster are queried by separate requests.
             for id in CommandId::GROWING_REPLIES {
                 if !self.last_replies.is_denied(id) {
                     self.last_replies.remove(id);
                 }
             }
         }
+
         if !self.has_single_settings
             && let Some(Reply::Error { code, text }) = self.last_replies.get(CommandId::ConfigGet)
             && code == "ERR"
@@ -198,11 +210,15 @@ impl Connection {
             self.has_single_settings = true;
             self.last_replies.remove(CommandId::ConfigGet);
         }
+
         for id in CommandId::ALL {
-            match id {
-                _ if !options.is_due(id, self.last_replies.get(id), cluster) => {}
-                CommandId::ConfigGet if self.has_single_settings => request.add_single_settings(),
-                _ => request.add(id),
+            if !options.is_due(id, self.last_replies.get(id), cluster) {
+                continue;
+            }
+            if id == CommandId::ConfigGet && self.has_single_settings {
+                request.add_single_settings();
+            } else {
+                request.add(id);
             }
         }
         request.add_slot_keys(options.count_slots);
@@ -216,9 +232,13 @@ impl Connection {
     ) -> Result<(Vec<Reply>, Timing), QueryFailure> {
         let mut reader = ReplyReader::new(&mut *self.stream);
         reader.skips_line = self.ping == PingState::Sent;
-        let (sent_at, sent) = (system_clock::now(), Instant::now());
-        let replies = deadline.run(Step::FirstReply, reader.exchange(&request.bytes, request.len())).await;
+
+        let sent_at = system_clock::now();
+        let sent = Instant::now();
+        let replies =
+            deadline.run(QueryStep::FirstReply, reader.exchange(&request.bytes, request.len())).await;
         let response_time = reader.first_byte_at.map(|at| at.saturating_duration_since(sent));
+
         let reason = match replies {
             Ok(Some(replies)) => {
                 self.is_broken = replies.len() > request.len();
@@ -228,7 +248,7 @@ impl Connection {
                 return Ok((replies, Timing { sent_at, response_time, duration: sent.elapsed() }));
             }
             Ok(None) => disconnect_reason(&reader.received, request.has_password()),
-            Err(_) if response_time.is_some() => deadline.missed(Step::FurtherReplies),
+            Err(_) if response_time.is_some() => deadline.missed(QueryStep::FurtherReplies),
             Err(error) => error,
         };
         Err(QueryFailure { reason, response_time })

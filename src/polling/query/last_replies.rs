@@ -71,6 +71,7 @@ impl LastReplies {
                 (None, _) => {}
             }
         }
+
         // Others may have been granted together with it.
         if has_new_permission {
             self.remove_denials(|_| true);
@@ -100,8 +101,9 @@ mod tests {
 
     #[test]
     fn denied_command_is_due_again_after_an_hour() {
-        let (command, sent_at, mut last) =
-            (CommandId::Time, MonotonicTime::default(), LastReplies::default());
+        let command = CommandId::Time;
+        let sent_at = MonotonicTime::default();
+        let mut last = LastReplies::default();
         last.record(vec![CommandReply {
             command,
             sent_at,

@@ -11,7 +11,7 @@ use super::auth::Login;
 use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::key_count::KeyCountError;
 use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
@@ -98,10 +98,12 @@ impl NodeClient {
     /// Like [`Self::query`], and also returns the cause of an error.
     #[doc(hidden)]
     pub async fn query_with_cause(&mut self, options: QueryOptions<'_>) -> ClassifiedReplies {
-        let (mut replies, started) = (Replies::new(self.target.clone(), system_clock::now()), Instant::now());
+        let mut replies = Replies::new(self.target.clone(), system_clock::now());
+        let started = Instant::now();
         if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
             return replies.with_error(backoff.error.clone());
         }
+
         let cluster = Arc::clone(&self.connector.cluster);
         let result = self.send(Commands::Due(options, &cluster)).await;
         self.sent_pings = self.idle.lock().sent_pings;
@@ -111,6 +113,7 @@ impl NodeClient {
                 return Replies { response_time, duration: started.elapsed(), ..replies }.with_error(reason);
             }
         };
+
         replies.queried_at = responses.timing.sent_at;
         replies.response_time = responses.timing.response_time;
         replies.duration = responses.timing.duration;
@@ -195,10 +198,12 @@ impl NodeClient {
         let started = Instant::now();
         let deadline = Deadline::after(started, timeout);
         // Probes see a new certificate without giving up the old connection.
-        let certificate_seconds = match self.connector.has_probes() {
-            true => 0.0,
-            false => self.connector.cluster.limits.certificate_remaining_seconds,
+        let certificate_seconds = if self.connector.has_probes() {
+            0.0
+        } else {
+            self.connector.cluster.limits.certificate_remaining_seconds
         };
+
         let open = self.idle.lock().take_for_query(certificate_seconds);
         if let Some(connection) = open {
             match self.send_over(connection, commands, deadline).await {
@@ -208,6 +213,7 @@ impl NodeClient {
                 result => return result,
             }
         }
+
         // Boxed because it is rare: otherwise the futures of all queries would have space for it.
         let result = Box::pin(self.connect_and_send(commands, deadline)).await;
         let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
@@ -241,7 +247,11 @@ impl NodeClient {
     ) -> QueryResult {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.log_in_and_send(logins.first(), commands, deadline).await;
-        let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+        if !is_login_refused(&first) {
+            return first;
+        }
+        let Some(other) = logins.get(1) else { return first };
+
         let second = self.log_in_and_send(Some(other), commands, deadline).await;
         if second.is_ok() {
             self.connector.prefer_login(other);
@@ -259,7 +269,9 @@ impl NodeClient {
         let mut connection = Box::new(self.connect(login, deadline).await?);
         self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
-        if let (Commands::Due(..), Err(QueryFailure { reason, .. })) = (commands, &mut result)
+
+        if matches!(commands, Commands::Due(..))
+            && let Err(QueryFailure { reason, .. }) = &mut result
             && matches!(reason.error, QueryError::Connect(_))
             && self.replies_to_single_ping(login, deadline).await
         {
@@ -267,18 +279,20 @@ impl NodeClient {
             *reason = QueryError::Connect(text.to_owned()).with_cause(ErrorCause::RepliesCutOff);
             return result;
         }
+
         match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),
             Err(reason @ ClassifiedError { error: QueryError::Connect(_), .. })
                 if self.connector.may_be_wrong_seed(&self.target) =>
             {
                 let test = self.connector.identify_seed(&self.target, &self.addresses, deadline);
-                if let Ok(Some(found)) = deadline.run(Step::Connect, test).await {
+                if let Ok(Some(found)) = deadline.run(QueryStep::Connect, test).await {
                     *reason = found;
                 }
             }
             Err(reason) => self.connector.record_failed_login(&self.target, login, reason),
         }
+
         if let Err(failure) = &result {
             self.connector.review_fallback(failure.reason.cause, &self.addresses, deadline).await;
         }
@@ -322,9 +336,11 @@ impl NodeClient {
         let response_time =
             result.as_ref().map_or_else(|failure| failure.response_time, |(_, it)| it.response_time);
         self.idle.lock().end_request(response_time.map(|time| sent_at.plus(time)));
+
         let (replies, timing) = result?;
         self.commands += replies.len() as u64;
         self.connector.totals.count_denials(&self.target, &replies);
+
         let responses = request.assign(replies, timing);
         self.idle.lock().connection = responses.is_ok().then_some(connection);
         responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })

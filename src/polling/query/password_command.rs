@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use crate::config::{PasswordProgram, decode_secret};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::errors::{ClassifiedError, QueryError};
@@ -67,7 +67,7 @@ impl PasswordCommand {
         &self,
         deadline: Deadline,
     ) -> Result<(SecretString, Instant), ClassifiedError> {
-        deadline.run(Step::PasswordCommand, self.await_password()).await?
+        deadline.run(QueryStep::PasswordCommand, self.await_password()).await?
     }
 
     /// The same without a deadline. The program has a timeout of its own.
@@ -118,9 +118,12 @@ async fn run(program: &PasswordProgram) -> Result<SecretString, String> {
     command.args(&program.arguments).kill_on_drop(true);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut process = command.spawn().map_err(|error| format!("cannot be run: {error}"))?;
-    let (output, errors) = (process.stdout.take(), process.stderr.take());
+
+    let output = process.stdout.take();
+    let errors = process.stderr.take();
     let (output, errors) = try_join(read_output(output), read_output(errors)).await?;
     let status = process.wait().await.map_err(|error| error.to_string())?;
+
     let password = decode_secret(output).ok_or_else(|| "the output is not UTF-8".to_owned());
     if !status.success() {
         return Err(format!("{status}{}", describe_errors(&errors, password.as_ref().ok())));

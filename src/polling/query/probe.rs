@@ -10,9 +10,9 @@ use secrecy::SecretString;
 
 use super::auth::{Login, check_auth};
 use super::connect::Connector;
-use super::deadline::{Deadline, Step};
+use super::deadline::{Deadline, QueryStep};
 use super::disconnect_reason::disconnect_reason;
-use super::limited_stream::{LimitedStream, Recording};
+use super::probe_stream::{ProbeStream, Recording};
 use super::request::{command, shorten_error};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::address::Target;
@@ -51,7 +51,11 @@ impl Probe {
     async fn try_logins(&self, printed_password: Option<SecretString>) -> ProbeResult {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.connect(logins.first()).await;
-        let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+        if !is_login_refused(&first) {
+            return first;
+        }
+        let Some(other) = logins.get(1) else { return first };
+
         let second = self.connect(Some(other)).await;
         if second.is_ok() {
             self.connector.prefer_login(other);
@@ -64,17 +68,21 @@ impl Probe {
         let deadline = Deadline::after(started, self.connector.timeout);
         let (stream, ..) = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?;
         let recording = Arc::new(Mutex::default());
-        let stream = LimitedStream::new(stream, Arc::clone(&recording));
-        let has_reply = deadline.run(Step::FirstReply, log_in_and_send(stream, login, self.command)).await;
+        let stream = ProbeStream::new(stream, Arc::clone(&recording));
+        let has_reply =
+            deadline.run(QueryStep::FirstReply, log_in_and_send(stream, login, self.command)).await;
         let duration = started.elapsed();
 
         let recording = std::mem::take(&mut *recording.lock().unwrap_or_else(PoisonError::into_inner));
-        let commands = recording.replies.len().min(1 + usize::from(login.is_some())) as u64;
+        // A probe sends one command, after AUTH if it has a login.
+        let sent_commands = if login.is_some() { 2 } else { 1 };
+        let commands = recording.replies.len().min(sent_commands) as u64;
         self.connector.totals.count_denials(&self.target, &recording.replies);
         let mut result = check_replies(recording, has_reply, login.is_some());
         if let Err(reason) = &mut result {
             self.connector.record_failed_login(&self.target, login, reason);
         }
+
         if !matches!(result, Err(ClassifiedError { error: QueryError::Rejected(_), .. })) {
             self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
         }
@@ -83,18 +91,20 @@ impl Probe {
 }
 
 /// Returns whether the login succeeded and the command got any reply.
-async fn log_in_and_send(stream: LimitedStream, login: Option<&Login>, id: CommandId) -> bool {
+async fn log_in_and_send(stream: ProbeStream, login: Option<&Login>, id: CommandId) -> bool {
     // The exporter's user may not run CLIENT SETINFO, and the server would log each attempt.
     let mut settings = RedisConnectionInfo::default().set_skip_set_lib_name();
     if let Some(login) = login {
         settings = login.add_to(settings);
     }
+
     let config = AsyncConnectionConfig::new().set_response_timeout(None);
     let Ok((mut connection, driver)) =
         MultiplexedConnection::new_with_config(&settings, stream, config).await
     else {
         return false;
     };
+
     let command = command(id.definition().args);
     let mut reply = std::pin::pin!(connection.send_packed_command(&command));
     // The driver ends when the connection does, and may have delivered the reply before.
@@ -118,12 +128,14 @@ fn check_replies(
             result => result?,
         }
     }
+
     if let Some(Reply::Error { code, text }) = replies.next() {
         let reason = ClassifiedError::from_error_reply(&code, &text);
         if matches!(reason.error, QueryError::Rejected(_) | QueryError::Auth(_)) {
             return Err(reason);
         }
     }
+
     if has_reply? { Ok(()) } else { Err(disconnect_reason(&received, has_login)) }
 }
 
@@ -141,7 +153,7 @@ mod tests {
     async fn probe(bytes: Vec<u8>) -> Option<&'static str> {
         let (client, mut server) = tokio::io::duplex(1024);
         let recording = Arc::new(Mutex::default());
-        let stream = LimitedStream::new(Box::new(client), Arc::clone(&recording));
+        let stream = ProbeStream::new(Box::new(client), Arc::clone(&recording));
         tokio::spawn(async move {
             tokio::io::AsyncReadExt::read_u8(&mut server).await?;
             server.write_all(&bytes).await

@@ -68,7 +68,8 @@ impl<'a> ReplyReader<'a> {
         // A server that refuses a connection sends the reason and closes. It is to be read even if the write fails; the read
         // after it fails then, too.
         let _failed = self.send(request).await;
-        let (mut decoder, mut replies) = (ReplyDecoder::new(MEMORY_LIMIT), Vec::with_capacity(commands));
+        let mut decoder = ReplyDecoder::new(MEMORY_LIMIT);
+        let mut replies = Vec::with_capacity(commands);
         while replies.len() < commands {
             poll_fn(|context| self.poll_replies(context, &mut decoder, &mut replies)).await?;
         }
@@ -96,6 +97,7 @@ impl<'a> ReplyReader<'a> {
             self.received.error = Some(result.err().unwrap_or(io::ErrorKind::UnexpectedEof.into()));
             return Poll::Ready(None);
         }
+
         while self.skips_line
             && let Some(byte) = arrived.split_off_first()
         {
@@ -104,6 +106,7 @@ impl<'a> ReplyReader<'a> {
         if arrived.is_empty() {
             return Poll::Ready(Some(()));
         }
+
         self.first_byte_at.get_or_insert_with(Instant::now);
         self.received.add(arrived);
         loop {

@@ -99,7 +99,8 @@ impl Request {
 
     /// Adds CLUSTER SLOT-STATS of the slots from `first` to `last`.
     pub(super) fn add_slot_statistics(&mut self, first: u16, last: u16) {
-        let [first, last] = [first, last].map(|slot| slot.to_string());
+        let first = first.to_string();
+        let last = last.to_string();
         let words = ["CLUSTER", "SLOT-STATS", "SLOTSRANGE", &first, &last];
         self.push(&command(&words), ExpectedReply::Command(CommandId::SlotStats));
     }
@@ -136,7 +137,9 @@ impl Request {
     /// Authentication failed, or a reply cannot be one to its command.
     pub(super) fn assign(self, replies: Vec<Reply>, timing: Timing) -> Result<Responses, ClassifiedError> {
         let mut command_replies = Vec::with_capacity(CommandId::ALL.len());
-        let (mut settings, mut slot_keys) = (Vec::new(), Vec::new());
+        let mut settings = Vec::new();
+        let mut slot_keys = Vec::new();
+
         for (expected, reply) in self.expected.into_iter().zip(replies) {
             let reply = shorten_error(reply);
             match expected {
@@ -158,6 +161,7 @@ impl Request {
                 ExpectedReply::Marker(marker) => check_marker(&marker, &reply)?,
             }
         }
+
         if !settings.is_empty() {
             command_replies.push(timing.command_reply(CommandId::ConfigGet, merge_settings(settings)));
         }
@@ -173,14 +177,19 @@ pub(super) fn command(words: &[&str]) -> redis::Cmd {
 
 /// Makes one reply of those to single settings: an error only if no setting could be read.
 fn merge_settings(replies: Vec<Reply>) -> Reply {
-    let (mut settings, mut error) = (Vec::new(), None);
+    let mut settings = Vec::new();
+    let mut error = None;
     for reply in replies {
         match reply {
             Reply::Array(setting) => settings.extend(setting),
             other => error = Some(other),
         }
     }
-    error.filter(|_| settings.is_empty()).unwrap_or(Reply::Array(settings))
+
+    match error {
+        Some(error) if settings.is_empty() => error,
+        _ => Reply::Array(settings),
+    }
 }
 
 fn check_reply(id: CommandId, reply: &Reply) -> Result<(), ClassifiedError> {

@@ -65,29 +65,40 @@ pub(super) fn find_outdated<'a>(
     let flagged =
         Vec::from_iter(flagged.filter(|row| row.is_flagged() || row.address.is_none()).map(|row| row.id));
     let common = most_common_summary(snapshots);
+
     let mut migrating = BTreeSet::new();
     for own in snapshots.iter().flat_map(|snapshot| &snapshot.cluster_nodes) {
         migrating.extend(own.open_slots.iter().flat_map(|open| [own.myself, open.peer]));
     }
-    let (mut due, mut deviating) = (Vec::new(), Vec::new());
+
+    let mut due = Vec::new();
+    let mut deviating = Vec::new();
     for snapshot in snapshots.iter().filter(|snapshot| snapshot.cluster_info.is_ok()) {
-        let (target, summary) = (&snapshot.target, ClusterInfoSummary::from_snapshot(snapshot));
+        let target = &snapshot.target;
         let before = previous.get(target).filter(|before| node_state(before) == node_state(snapshot));
-        match before.zip(snapshot.cluster_nodes.as_ref().ok().filter(|own| !migrating.contains(&own.myself)))
-        {
-            None => due.push((target, TableDue::Urgent)),
-            Some((before, _)) if ClusterInfoSummary::from_snapshot(before) != summary => {
-                due.push((target, TableDue::Outdated));
-            }
-            Some((_, own)) => {
-                let lacks_link =
-                    own.disconnected_peers.iter().merge_join_by(&flagged, Ord::cmp).any(|it| it.is_left());
-                let is_deviating =
-                    lacks_link || summary != common || Some(own.table.fingerprint) != reference;
-                deviating.extend(is_deviating.then_some((own.queried_at, target)));
-            }
+        let (Some(before), Ok(own)) = (before, &snapshot.cluster_nodes) else {
+            due.push((target, TableDue::Urgent));
+            continue;
+        };
+        if migrating.contains(&own.myself) {
+            due.push((target, TableDue::Urgent));
+            continue;
+        }
+
+        let summary = ClusterInfoSummary::from_snapshot(snapshot);
+        if ClusterInfoSummary::from_snapshot(before) != summary {
+            due.push((target, TableDue::Outdated));
+            continue;
+        }
+
+        // A missing link counts only if the reference table shows no problem of that peer.
+        let lacks_link =
+            own.disconnected_peers.iter().merge_join_by(&flagged, Ord::cmp).any(|it| it.is_left());
+        if lacks_link || summary != common || Some(own.table.fingerprint) != reference {
+            deviating.push((own.queried_at, target));
         }
     }
+
     deviating.sort_unstable();
     due.extend(deviating.into_iter().take(DEVIATING_PER_POLL).map(|(_, target)| (target, TableDue::InTurn)));
     due
@@ -203,8 +214,8 @@ mod tests {
                 .map(|row| row.help)
                 .unwrap_or_default()
         };
-        let (nodes, minutes) =
-            (format!("{LARGE_CLUSTER_ABOVE} nodes"), format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60));
+        let nodes = format!("{LARGE_CLUSTER_ABOVE} nodes");
+        let minutes = format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60);
         let rules = include_str!("../../../docs/how-it-decides.md");
         for (text, expected) in [
             (help("poll_duration_seconds"), [&*nodes; 2]),

@@ -27,7 +27,7 @@ const RELEASED_HASHES: &str = include_str!("released_hashes.txt");
 
 /// What the last `export` into a directory has done.
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Record {
+pub(super) struct ExportRecord {
     version: u32,
     pub(super) options: Options,
     /// The hash of the content that it had for each file, also if it has kept the user's.
@@ -52,12 +52,13 @@ pub(super) struct Changes<'a> {
     pub(super) to_merge: Vec<&'a str>,
 }
 
-impl Record {
+impl ExportRecord {
     /// Reads the record of a directory; an empty one if there is none.
     pub(super) fn read(directory: &Path) -> anyhow::Result<Self> {
         ensure!(!directory.is_file(), "{} is a file, wanted a directory", directory.display());
         let path = directory.join(RECORD);
         let Some(bytes) = read_file(&path)? else { return Ok(Self::default()) };
+
         let found = serde_json::from_slice::<serde_json::Value>(&bytes).unwrap_or_default();
         if found["version"].as_u64().is_some_and(|version| version > VERSION.into()) {
             bail!(
@@ -86,9 +87,12 @@ impl Record {
         options: Options,
     ) -> anyhow::Result<Changes<'a>> {
         let mut record = Self { version: VERSION, options, hashes: self.hashes.clone() };
-        let (mut changes, mut writes) = (Changes::default(), Vec::new());
+        let mut changes = Changes::default();
+        let mut writes = Vec::new();
+
         for &ExportedFile { name, ref text, may_replace } in files {
-            let (path, hash) = (directory.join(name), hash_content(text.as_bytes()));
+            let path = directory.join(name);
+            let hash = hash_content(text.as_bytes());
             match read_file(&path)?.map(|bytes| hash_content(&bytes)) {
                 None => writes.push((path, text.as_str())),
                 Some(found) if found == hash => {}
@@ -104,6 +108,7 @@ impl Record {
             }
             record.hashes.insert(name.to_owned(), hash);
         }
+
         let text = serde_json::to_string_pretty(&record)? + "\n";
         writes.push((directory.join(RECORD), &text));
         replace_all(&writes)?;
@@ -165,6 +170,8 @@ impl TemporaryFiles {
 
 impl Drop for TemporaryFiles {
     fn drop(&mut self) {
-        self.0.iter().for_each(|(path, _)| drop(fs::remove_file(path)));
+        for (path, _) in &self.0 {
+            drop(fs::remove_file(path));
+        }
     }
 }

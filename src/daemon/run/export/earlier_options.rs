@@ -26,7 +26,7 @@ pub(super) struct EarlierFiles {
 impl EarlierFiles {
     pub(super) fn read(prometheus: &Path, migration: &Path, config: &Path) -> Self {
         let sources = Sources { file: Some(config.to_owned()), ..Sources::default() };
-        let config = config.is_file().then(|| config::load(&sources).ok()).flatten();
+        let config = if config.is_file() { config::load(&sources).ok() } else { None };
         Self { prometheus: read_yaml(prometheus), migration: read_yaml(migration), config }
     }
 
@@ -36,9 +36,11 @@ impl EarlierFiles {
         let target = self.find_target().or(configured.target).filter(|target| target != DEFAULT_TARGET);
         let interval = self.find_slow_interval().or(configured.slow_interval_seconds);
         let interval = interval.filter(|seconds| *seconds != Poll::default().slow_interval.as_secs());
+
         options.target = options.target.or(target);
         options.slow_interval_seconds = options.slow_interval_seconds.or(interval);
         options.scrape = options.scrape.or(self.find_scrape());
+
         if options.labels.is_empty() && options.node_labels.is_empty() {
             // Every rule has all labels.
             let rule = &self.migration["groups"][0]["rules"][0];
@@ -58,9 +60,11 @@ impl EarlierFiles {
 
     fn find_scrape(&self) -> Option<Scrape> {
         let jobs = self.prometheus["scrape_configs"].as_array()?;
-        let [has_rules, has_other] =
-            ["rules", "other"].map(|set| jobs.iter().any(|job| job["params"]["series"][0] == set));
-        has_rules.then_some(if has_other { Scrape::Split } else { Scrape::Rules })
+        let has_job = |set: &str| jobs.iter().any(|job| job["params"]["series"][0] == set);
+        if !has_job("rules") {
+            return None;
+        }
+        Some(if has_job("other") { Scrape::Split } else { Scrape::Rules })
     }
 
     /// The interval of the second group, which records the statistics of commands.

@@ -32,9 +32,12 @@ impl Options {
     pub(super) fn from_config(config: &Config) -> Self {
         let mut options = Self::default();
         if config.web.listen != Web::default().listen {
-            options.target = config.web.listen.first().map(|address| match address.ip().is_unspecified() {
-                true => format!("localhost:{}", address.port()),
-                false => address.to_string(),
+            options.target = config.web.listen.first().map(|address| {
+                if address.ip().is_unspecified() {
+                    format!("localhost:{}", address.port())
+                } else {
+                    address.to_string()
+                }
             });
         }
         if config.poll.slow_interval != Poll::default().slow_interval {
@@ -45,18 +48,22 @@ impl Options {
 
     /// Replaces those options that the command line or the configuration sets.
     pub(super) fn with_changes(&self, command: &Export, config: &Config) -> Self {
-        let (mut options, configured) = (self.clone(), Self::from_config(config));
+        let mut options = self.clone();
+        let configured = Self::from_config(config);
         options.target = configured.target.or(options.target);
         options.slow_interval_seconds = configured.slow_interval_seconds.or(options.slow_interval_seconds);
         options.scrape = command.scrape.or(options.scrape);
         options.exporter_url = command.exporter_url.clone().or(options.exporter_url);
         options.grafana_url = command.grafana_url.clone().or(options.grafana_url);
+
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));
             options.labels = command.label.iter().cloned().chain(job).collect();
             options.node_labels.clone_from(&command.node_label);
         }
-        let (given, known) = (command.receivers.clone(), options.receivers);
+
+        let given = command.receivers.clone();
+        let known = options.receivers;
         options.receivers = Receivers {
             choices: if given.receiver.is_empty() { known.choices } else { given.receiver },
             email_to: given.email_to.or(known.email_to),

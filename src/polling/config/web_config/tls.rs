@@ -57,6 +57,7 @@ impl Validator<'_> {
         if *raw == RawServerTls::default() {
             return None;
         }
+
         let chain = self.pem("cert", &raw.cert, &raw.cert_file, tls_files::parse_certificates);
         let key = self.pem("key", &raw.key, &raw.key_file, tls_files::parse_key);
         for (what, text, file) in [("cert", &raw.cert, &raw.cert_file), ("key", &raw.key, &raw.key_file)] {
@@ -65,10 +66,14 @@ impl Validator<'_> {
                 self.section.inconsistent(&format!("{what}_file"), message);
             }
         }
+
         let provider = self.provider(raw);
         let verifier = self.client_verifier(raw);
         let versions = self.versions(raw)?;
-        let (provider, verifier, chain, key) = (provider?, verifier?, chain?, key?);
+        let provider = provider?;
+        let verifier = verifier?;
+        let chain = chain?;
+        let key = key?;
 
         let builder = ServerConfig::builder_with_provider(provider.into()).with_protocol_versions(&versions);
         // Fails only for a list of suites of TLS 1.3 without that version.
@@ -81,6 +86,7 @@ impl Validator<'_> {
         {
             return None;
         }
+
         let name = if raw.key_file.is_some() { "key_file" } else { "key" };
         let mut config = builder
             .with_client_cert_verifier(verifier)
@@ -88,7 +94,7 @@ impl Validator<'_> {
             .map_err(|error| self.section.invalid(name, format!("does not go with the certificate: {error}")))
             .ok()?;
         config.alpn_protocols =
-            self.http2.then_some(HTTP2).into_iter().chain([HTTP1]).map(<[u8]>::to_vec).collect();
+            if self.http2 { vec![HTTP2.to_vec(), HTTP1.to_vec()] } else { vec![HTTP1.to_vec()] };
         config.ignore_client_order = raw.prefer_server_cipher_suites.unwrap_or(true);
         Some(Arc::new(config))
     }
@@ -125,13 +131,15 @@ impl Validator<'_> {
                 (&*file_key, tls_files::read_pem(path, parse))
             }
         };
+
         parsed.map_err(|message| self.section.invalid(key, message)).ok()
     }
 
     fn versions(&mut self, raw: &RawServerTls) -> Option<Vec<&'static SupportedProtocolVersion>> {
         let min = self.version("min_version", raw.min_version.as_ref(), 2);
         let max = self.version("max_version", raw.max_version.as_ref(), 3);
-        let (min, max) = (min?, max?);
+        let min = min?;
+        let max = max?;
         if min > max {
             self.section.inconsistent("min_version", "is higher than max_version");
             return None;
@@ -165,6 +173,7 @@ impl Validator<'_> {
             provider.cipher_suites.retain(|suite| suite.tls13().is_some());
             provider.cipher_suites.extend(chosen.into_iter().filter(|suite| suite.tls13().is_none()));
         }
+
         if let Some(names) = raw.curve_preferences.as_ref().filter(|names| !names.is_empty()) {
             let chosen =
                 self.choose("curve_preferences", "curve", names, CURVES.to_vec(), &[NOT_OFFERED_CURVE])?;
@@ -183,7 +192,10 @@ impl Validator<'_> {
         known: Vec<(&str, T)>,
         not_offered: &[&str],
     ) -> Option<Vec<T>> {
-        let (mut chosen, mut skipped, mut has_unknown) = (Vec::new(), Vec::new(), false);
+        let mut chosen = Vec::new();
+        let mut skipped = Vec::new();
+        let mut has_unknown = false;
+
         for (n, name) in names.iter().enumerate() {
             let Some(name) = name.as_ref().map(|Text(name)| name.as_str()) else {
                 has_unknown = true;
@@ -200,6 +212,7 @@ impl Validator<'_> {
                 has_unknown = true;
             }
         }
+
         if chosen.is_empty() && !has_unknown {
             let offered: Vec<&str> = known.iter().map(|(known, _)| *known).collect();
             let message = format!("no {kind} of these is offered: wanted one of {}", offered.join(", "));
@@ -214,18 +227,22 @@ impl Validator<'_> {
         let authorities =
             self.pem("client_ca", &raw.client_ca, &raw.client_ca_file, tls_files::parse_certificates);
         let names_authorities = given(&raw.client_ca).or(given(&raw.client_ca_file)).is_some();
+
         let text = given(&raw.client_auth_type).unwrap_or_default();
-        let Some((requested, mandatory, verified)) = client_certificates::auth_type(text) else {
+        let Some(policy) = client_certificates::parse_auth_type(text) else {
             let wanted = client_certificates::AUTH_TYPES.join(", ");
             let message = format!("{} is no such type: wanted one of {wanted}", quote_value(text));
             self.section.invalid("client_auth_type", message);
             return None;
         };
-        if !requested && (names_authorities || raw.client_allowed_sans.is_some()) {
-            let key = match (names_authorities, given(&raw.client_ca).is_some()) {
-                (true, true) => "client_ca",
-                (true, false) => "client_ca_file",
-                (false, _) => "client_allowed_sans",
+
+        if !policy.requested && (names_authorities || raw.client_allowed_sans.is_some()) {
+            let key = if given(&raw.client_ca).is_some() {
+                "client_ca"
+            } else if given(&raw.client_ca_file).is_some() {
+                "client_ca_file"
+            } else {
+                "client_allowed_sans"
             };
             let message = "no client is asked for a certificate: it takes a client_auth_type such as RequireAndVerifyClientCert";
             self.section.inconsistent(key, message);
@@ -234,15 +251,33 @@ impl Validator<'_> {
         if names_authorities && authorities.is_none() {
             return None;
         }
-        if !requested {
+        if !policy.requested {
             return Some(Arc::new(NoClientAuth));
         }
-        let by_authority = verified.then(|| authority_verifier(authorities.as_deref())).transpose();
-        let by_authority = by_authority.map_err(|(key, message)| self.section.invalid(key, message)).ok()?;
+
+        let by_authority = if policy.verified {
+            match authority_verifier(authorities.as_deref()) {
+                Ok(verifier) => Some(verifier),
+                Err((key, message)) => {
+                    self.section.invalid(key, message);
+                    return None;
+                }
+            }
+        } else {
+            None
+        };
+
         let names = raw.client_allowed_sans.clone();
         let allowed_names = names.map(|names| names.into_iter().flatten().map(|Text(name)| name).collect());
-        let (trusted, provider) = (authorities.unwrap_or_default(), tls_files::crypto_provider());
-        Some(Arc::new(Verifier { by_authority, trusted, mandatory, allowed_names, provider }))
+        let trusted = authorities.unwrap_or_default();
+        let provider = tls_files::crypto_provider();
+        Some(Arc::new(Verifier {
+            by_authority,
+            trusted,
+            mandatory: policy.mandatory,
+            allowed_names,
+            provider,
+        }))
     }
 }
 
