@@ -43,7 +43,9 @@ const POLL_DURATION: Duration = Duration::from_millis(1);
 fn main() {
     divan::main();
     if std::env::args().skip(1).all(|argument| argument.starts_with("--")) {
-        NODES.into_iter().for_each(print_time_per_series);
+        for nodes in NODES {
+            print_time_per_series(nodes);
+        }
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
+#![warn(clippy::needless_for_each)]
+
 pub mod bounded_read;
 pub mod capture;
 pub mod config;

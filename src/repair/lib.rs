@@ -15,6 +15,7 @@
 //!
 //! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
+#![warn(clippy::needless_for_each)]
 #![allow(clippy::disallowed_methods, reason = "part of the shell: each wait has a time limit")]
 
 mod access;

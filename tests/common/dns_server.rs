@@ -209,9 +209,10 @@ fn respond(request: &[u8], answer: Option<Answer>, limit: usize) -> Option<Vec<u
         Some(Answer::Addresses(ips) | Answer::OnlyIpv4(ips) | Answer::Held(ips)) => ips,
         Some(Answer::Names(names)) => {
             for target in names.iter().map(|name| Name::new_unchecked(name)) {
-                let data = match question.qtype == QTYPE::TYPE(TYPE::SRV) {
-                    true => RData::SRV(SRV { priority: 0, weight: 0, port: 6379, target }),
-                    false => RData::PTR(PTR(target)),
+                let data = if question.qtype == QTYPE::TYPE(TYPE::SRV) {
+                    RData::SRV(SRV { priority: 0, weight: 0, port: 6379, target })
+                } else {
+                    RData::PTR(PTR(target))
                 };
                 packet.answers.push(ResourceRecord::new(question.qname.clone(), CLASS::IN, 5, data));
             }

@@ -116,9 +116,10 @@ fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
             else {
                 return Ok(());
             };
-            match it.as_replica {
-                true => accept(meet::decide_as_replicas(view, &guide, &nodes, &[])),
-                false => accept(meet::decide(view, &guide, &nodes)),
+            if it.as_replica {
+                accept(meet::decide_as_replicas(view, &guide, &nodes, &[]))
+            } else {
+                accept(meet::decide(view, &guide, &nodes))
             }
         }
         // They depend on keys, files or libraries. Their nodes must exist.

@@ -60,13 +60,18 @@ pub(crate) fn expected(pair: &Pair) -> Vec<&'static str> {
     if priority(&pair.1) < priority(&pair.0) {
         return vec![];
     }
-    match is_cluster_wide(pair) {
-        true => SHARDS.to_vec(),
-        false if shard_of_cause(pair).is_empty() => vec![""],
-        // Without a shard they are about something else, such as the certificate of the exporter.
-        false if pair.0 == "ConnectionsRefused" && pair.1 != "NodeUnreachable" => vec!["s1"],
-        false => vec!["s1", ""],
+    if is_cluster_wide(pair) {
+        return SHARDS.to_vec();
     }
+    if shard_of_cause(pair).is_empty() {
+        return vec![""];
+    }
+
+    // Without a shard they are about something else, such as the certificate of the exporter.
+    if pair.0 == "ConnectionsRefused" && pair.1 != "NodeUnreachable" {
+        return vec!["s1"];
+    }
+    vec!["s1", ""]
 }
 
 fn shard_of_cause((cause, _): &Pair) -> &'static str {

@@ -16,9 +16,10 @@ const RULES: &str = "rules/health.rules.yml";
 fn read_all(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     for path in fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
-        match path.is_dir() {
-            true => files.extend(read_all(&path)),
-            false => files.extend([(path.clone(), fs::read(path).unwrap())]),
+        if path.is_dir() {
+            files.extend(read_all(&path));
+        } else {
+            files.extend([(path.clone(), fs::read(path).unwrap())]);
         }
     }
     files

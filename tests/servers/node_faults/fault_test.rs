@@ -177,13 +177,14 @@ impl FaultTest {
         let now = self.series(samples);
         let has_majority =
             samples.value("rediscluster_check_unknown", &[("check", "slots_uncovered")]) == 0.0;
-        let is_expected = |name: &str| match has_majority {
-            true => {
+        let is_expected = |name: &str| {
+            if has_majority {
                 !name.starts_with("rediscluster_impact_")
                     && name != "rediscluster_uncounted_harm"
                     && !name.ends_with("_survived")
+            } else {
+                name.ends_with("_total") || name.starts_with("rediscluster_check_")
             }
-            false => name.ends_with("_total") || name.starts_with("rediscluster_check_"),
         };
         let gone =
             self.whole.difference(&now).filter(|(name, labels)| !is_of_node(labels) && is_expected(name));
