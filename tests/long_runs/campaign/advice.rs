@@ -6,6 +6,7 @@
 //! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
 
 mod client_view;
+mod decisions;
 mod differences;
 mod faults;
 mod flushes;

@@ -14,6 +14,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover());
         stage.break_link();
         flush(&mut stage, "FLUSHALL");
+        stage.decide_to_restore();
         stage.follow_all();
         stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
         stage.finish()
@@ -28,6 +29,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(3));
         // Without the history, the steps start the replica. It gets the flush by a partial sync, so only its copy has the keys.
+        stage.decide_to_restore();
         stage.follow_all();
         stage.control_process("start", &stage.replica);
         stage.finish()
@@ -38,6 +40,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         flush(&mut stage, "FLUSHDB");
         stage.follow_up_to("copy_rdb_file");
         let _backup = stage.start_backup(&stage.node(0));
+        stage.decide_to_restore();
         stage.follow_all();
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
         stage.finish()
@@ -47,6 +50,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.primary, "SAVE");
         let _backup = stage.start_backup(&stage.node(0));
         flush(&mut stage, "FLUSHALL");
+        stage.decide_to_restore();
         stage.finish()
     }),
 ];
@@ -72,5 +76,6 @@ fn cut_aof(name: &'static str) -> Outcome {
     stage.follow_until("Cut");
     let backup = Standalone::with_files(copy.path());
     stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
+    stage.decide_to_restore();
     stage.finish()
 }

@@ -3,10 +3,13 @@
 use std::cell::Cell;
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value as Json;
+
+use super::decisions::{add_shown_commands, parse_report};
 
 thread_local! {
     /// Whether the scenario on this thread takes its steps from `check` while a node is down.
@@ -22,13 +25,17 @@ pub(super) fn is_down(address: &str) -> bool {
     stream.write_all(b"PING\r\n").and_then(|()| stream.read(&mut [0; 8])).is_err()
 }
 
-/// Runs `check` with a configuration. Returns the first finding with steps of the check with this code, if there is one.
-pub(super) fn find(config: &str, code: &str) -> Option<Json> {
-    let file = tempfile::Builder::new().suffix(".yaml").tempfile().expect("a file");
-    std::fs::write(&file, config).expect("written");
-    let mut check = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
-    check.args(["check", "--format", "json", "--config.file"]).arg(file.path()).env_clear();
-    let report: Json = serde_json::from_slice(&check.output().expect("check").stdout).expect("JSON");
+/// Runs `check` with a configuration file. Returns the first finding with steps of the check with this code, if there is one.
+pub(super) fn find(config: &Path, code: &str) -> Option<Json> {
+    let report: Json = serde_json::from_str(&run_check(config, "json")).expect("JSON");
     let mut findings = report["clusters"][0]["findings"].as_array().expect("findings").iter();
-    findings.find(|finding| finding["check"] == code && finding["cause"].is_null()).cloned()
+    let finding = findings.find(|finding| finding["check"] == code && finding["cause"].is_null())?;
+
+    add_shown_commands(finding.clone(), || parse_report(&run_check(config, "text"), code))
+}
+
+fn run_check(config: &Path, format: &str) -> String {
+    let mut check = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+    check.args(["check", "--format", format, "--config.file"]).arg(config).env_clear();
+    String::from_utf8(check.output().expect("check").stdout).expect("UTF-8")
 }

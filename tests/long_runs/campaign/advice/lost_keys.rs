@@ -14,7 +14,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         add_keys(&stage);
         stage.break_link();
         stage.restart(&stage.primary);
-        stage.finish_with_takeover()
+        restore_from_unlinked_replica(stage)
     }),
     Scenario("data_lost silent_replica_may_have_the_keys", |name| {
         let mut stage = empty_primary_of_stopped_replica(name);
@@ -37,6 +37,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.restart(&stage.primary);
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(0));
+        stage.decide_to_restore();
         stage.continue_with("config_drift");
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
         stage.finish()
@@ -65,6 +66,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&heir, "CLUSTER ADDSLOTSRANGE 0 5460");
         stage.check_without_history = Some("node_failed");
         let _backup = stage.start_backup(&stage.node(0));
+        stage.decide_to_restore();
         // It is the first replica of a cluster without any.
         stage.remaining_checks = &["replicas_missing"];
         stage.finish()
@@ -78,6 +80,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&heir, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&heir)));
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(0));
+        stage.decide_to_restore();
         stage.finish()
     }),
     Scenario("replica_link_down primary_is_empty", |name| {
@@ -85,7 +88,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.break_link();
         stage.restart(&stage.primary);
         stage.exporter = watch(stage.cluster.nodes(), "", "");
-        stage.finish()
+        restore_from_unlinked_replica(stage)
     }),
     Scenario("split_brain losing_side_has_keys", |name| {
         let mut stage = Stage::new(name, in_memory());
@@ -93,7 +96,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.primary, "SET {06S}late 1");
         stage.follow_up_to("reconnect");
         stage.change(&stage.primary, "SET {06S}after-the-save 2");
-        reconnect_loser(&mut stage, &bus);
+        bus.reconnect();
+        stage.follow_up_to_decision();
+        await_demotion(&stage);
         assert_eq!(stage.send(&stage.replica, "EXISTS {06S}late"), "0");
         stage.decide_to_restore();
         assert_eq!(stage.send(&stage.replica, "MGET {06S}late {06S}after-the-save"), "1\n2");
@@ -105,7 +110,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.remaining_checks = &["keys_flushed"];
         stage.keys = KEYS_OF_OTHER_SHARDS;
         let bus = split_first_shard(&stage);
-        reconnect_loser(&mut stage, &bus);
+        stage.follow_up_to("reconnect");
+        bus.reconnect();
+        stage.follow_all();
+        await_demotion(&stage);
         stage.finish()
     }),
 ];
@@ -119,10 +127,8 @@ fn split_first_shard(stage: &Stage) -> BusRelays {
     bus
 }
 
-fn reconnect_loser(stage: &mut Stage, bus: &BusRelays) {
-    stage.follow_up_to("reconnect");
-    bus.reconnect();
-    stage.follow_all();
+/// Waits until the loser of the split brain is a replica, and gives it the node timeout of its peers again.
+fn await_demotion(stage: &Stage) {
     stage.await_reply(&stage.primary, "ROLE", "slave");
     stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 3000");
 }
@@ -138,6 +144,18 @@ fn empty_primary_of_stopped_replica(name: &'static str) -> Stage {
     stage
 }
 
+/// The emptied node stays the primary, and gets its keys back only by the decision.
+fn restore_from_unlinked_replica(mut stage: Stage) -> Outcome {
+    stage.follow_up_to("reconnect");
+    stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
+    stage.follow_up_to_decision();
+    assert_eq!(stage.send(&stage.primary, "DBSIZE"), "0");
+
+    stage.decide_to_restore();
+    assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
+    stage.finish()
+}
+
 fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
     stage.follow_up_to("start");
     stage.follow_until("Start");
@@ -145,6 +163,7 @@ fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
     stage.exporter.fresh();
     stage.exporter.fresh();
     stage.change(&stage.primary, "SET {06S}since-the-loss 1");
+    stage.decide_to_restore();
     stage.follow_all();
     assert_eq!(stage.send(&stage.primary, "GET {06S}since-the-loss"), "1");
     stage.finish()

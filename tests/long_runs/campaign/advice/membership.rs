@@ -226,8 +226,7 @@ fn merge_clusters(name: &'static str) -> Outcome {
     let bus = BusRelays::start(&stage.cluster);
     stage.follow_up_to("copy_data_directory");
     bus.isolate(&[&other[0], &other[1]]);
-    stage.follow_until("Restore");
-    // The other cluster had no keys.
-    stage.fill_in_servers("BACKUP", &[]);
+    // Only the first cluster had keys.
+    stage.decide_to_restore();
     stage.finish()
 }

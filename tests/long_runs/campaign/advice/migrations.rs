@@ -174,7 +174,7 @@ fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
     stage.finish()
 }
 
-/// The source fails over after a key has moved, and stays down until the slot is closed.
+/// The source fails over after a key has moved. The first list brings it back, and the second one closes the slot.
 fn fail_source(name: &'static str) -> Outcome {
     if super::super::version().starts_with("Valkey") {
         return Err("Redis");
@@ -185,7 +185,11 @@ fn fail_source(name: &'static str) -> Outcome {
     stage.send(&stage.primary, "WAIT 1 1000");
     stage.cluster.kill(&stage.primary);
     stage.await_reply(&stage.replica, "ROLE", "master");
-    stage.let_failed_nodes_rejoin();
+    stage.follow_all();
+    assert!(stage.is_running(&stage.primary), "the source is still down");
+
+    stage.continue_with(name);
+    stage.follow_all();
     assert_eq!(stage.send(&target, "GET {06S}moved"), "value");
     stage.finish()
 }
@@ -203,7 +207,7 @@ fn take_slot_by_force(name: &'static str) -> Outcome {
     if !stage.send(&stage.replica, "KEYS {06S}kept").contains("kept") {
         return Err("Redis before 7.2");
     }
-    stage.follow_all();
+    stage.decide_to_restore();
     assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
     stage.finish()
 }
@@ -243,11 +247,10 @@ fn load_keys_of_another_primary(name: &'static str) -> Outcome {
         stage.change(&stage.primary, "CLUSTER SETSLOT 0 STABLE");
     }
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
-    stage.follow_all();
+    stage.follow_up_to_decision();
     stage.await_reply(&owner, "CLUSTER INFO", "cluster_state:ok");
     assert_eq!(stage.send(&owner, "EXISTS {06S}deleted"), "0");
-    // The person decides to restore.
-    stage.run(&format!("redis-cluster-exporter repair move-orphans {} --yes", stage.primary));
+    stage.decide_to_restore();
     stage.finish()
 }
 
@@ -261,7 +264,7 @@ fn move_slot_without_keys(name: &'static str) -> Outcome {
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&owner, "SET {06S} new", "OK");
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
-    stage.follow_all();
+    stage.decide_to_restore();
     assert_eq!(stage.send(&owner, "GET {06S}"), "new");
     stage.finish()
 }

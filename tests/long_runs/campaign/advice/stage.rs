@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use super::Outcome;
 use super::client_view::{ClientView, KEYS, write_keys};
+use super::decisions::{SHOWN_COMMANDS, add_shown_commands, is_decision, parse_page};
 use super::fresh_check::{self, HAD_NODE_DOWN, IS_FRESH};
 use super::shell::Ran;
 use crate::common::exporter::{CLUSTER, Exporter};
@@ -183,12 +184,33 @@ impl Stage {
         }
     }
 
-    /// Follows all steps, which leave a restore to the person, and restores the last file that they have named.
+    /// Follows the steps before the next decision to restore keys.
+    pub(super) fn follow_up_to_decision(&mut self) {
+        self.read_finding();
+        while !self.steps.front().is_some_and(is_decision) {
+            let step = self.steps.pop_front().unwrap_or_else(|| self.fail("a decision to restore keys"));
+            self.follow(&step);
+        }
+    }
+
+    /// Follows the steps up to the next decision to restore keys, and says yes. All other ways to follow steps say no.
     pub(super) fn decide_to_restore(&mut self) {
-        self.follow_all();
-        assert!(self.transcript.contains("Decide whether to restore"), "{}", self.transcript);
-        let file = self.transcript.split_whitespace().rfind(|word| word.ends_with(".resp")).expect("a file");
-        self.run(&format!("redis-cluster-exporter repair restore {file} {} --yes", self.cluster.primary(1)));
+        self.follow_up_to_decision();
+        let mut step = self.steps.pop_front().expect("a decision");
+
+        let mut lines = Vec::new();
+        for shown in list_strings(&step[SHOWN_COMMANDS]) {
+            // There is no terminal on which the command could ask.
+            lines.extend(self.fill_in_words(&format!("{shown} --yes")));
+        }
+        // A scenario that has started no server from a copy restores only the files of `repair`.
+        lines.retain(|line| !line.contains("BACKUP_HOST"));
+        if lines.is_empty() {
+            self.fail(&format!("a command that restores keys: {step}"));
+        }
+
+        step["commands"] = lines.into();
+        self.follow(&step);
     }
 
     /// Follows all steps, and goes on with a finding that the first one has explained so far.
@@ -246,62 +268,79 @@ impl Stage {
         assert!(self.output.contains(text), "{}: no {text:?} in\n{}", self.name, self.output);
     }
 
-    /// All findings, each with the position of its cluster.
-    fn findings(&self) -> Vec<(usize, Json)> {
+    /// All findings, each with the name of its cluster.
+    fn findings(&self) -> Vec<(String, Json)> {
         let response = self.exporter.get("/api/v1/clusters", "").expect("a response");
         let json: Json = serde_json::from_str(&response.body).expect("JSON");
         let mut findings = Vec::new();
-        for (position, cluster) in json["clusters"].as_array().expect("clusters").iter().enumerate() {
+        for cluster in json["clusters"].as_array().expect("clusters") {
+            let name = cluster["name"].as_str().expect("a name");
             let own = cluster["findings"].as_array().expect("findings");
-            findings.extend(own.iter().map(|finding| (position, finding.clone())));
+            findings.extend(own.iter().map(|finding| (name.to_owned(), finding.clone())));
         }
         findings
     }
 
     /// Waits until a finding shows steps three times in a row, and takes those of the first such finding of each cluster.
     fn read_steps(&mut self, name: &str) {
-        let (mut found, mut polls) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut polls = 0;
         self.wait_for(&format!("steps for {name}"), || {
             sleep(Duration::from_secs(1));
-            found = self.findings();
-            found.retain(|(_, finding)| name_of(finding) == name && finding["cause"].is_null());
+            found = self.find_with_steps(name).unwrap_or_default();
             polls = if found.is_empty() { 0 } else { polls + 1 };
             polls == 3
         });
-        found.dedup_by_key(|(cluster, _)| *cluster);
+
         if !self.serves_old_connections && self.cluster.nodes().iter().any(|node| fresh_check::is_down(node))
         {
             HAD_NODE_DOWN.set(true);
             if IS_FRESH.get() {
-                found = vec![(0, self.read_fresh_finding(name))];
+                found = vec![self.read_fresh_finding(name)];
             }
         }
+
         let takes_last_resort = std::mem::take(&mut self.takes_last_resort);
-        for (_, finding) in found {
+        for finding in found {
             let list = if takes_last_resort { &finding["last_resort"] } else { &finding };
             self.steps.extend(list["steps"].as_array().expect("steps").iter().cloned());
         }
     }
 
+    /// The first finding with this name and with steps in each cluster. `None` if a status page lacks one of their decisions.
+    fn find_with_steps(&self, name: &str) -> Option<Vec<Json>> {
+        let mut findings = self.findings();
+        findings.retain(|(_, finding)| name_of(finding) == name && finding["cause"].is_null());
+        findings.dedup_by_key(|(cluster, _)| cluster.clone());
+
+        let code = name.split(' ').next().expect("a code");
+        let mut found = Vec::new();
+        for (cluster, finding) in findings {
+            let read_page = || self.exporter.get(&format!("/clusters/{cluster}"), "").expect("a page").body;
+            found.push(add_shown_commands(finding, || parse_page(&read_page(), code))?);
+        }
+        Some(found)
+    }
+
     /// Waits until `check` has steps for the check of a finding. Its situation may be another one.
     fn read_fresh_finding(&mut self, name: &str) -> Json {
         let code = self.check_without_history.take().or(name.split(' ').next()).expect("a code");
+        let config = self.directory.path().join("config.yaml");
+        std::fs::write(&config, &self.config).expect("written");
+
         let mut finding = None;
         self.wait_for(&format!("steps for {code} from check"), || {
-            finding = fresh_check::find(&self.config, code);
+            finding = fresh_check::find(&config, code);
             finding.is_some()
         });
         finding.expect("waited for")
     }
 
-    /// Does the action of a step, and runs its commands. A restore is left out unless the scenario has started a backup.
+    /// Does the action of a step, and runs its commands.
     fn follow(&mut self, step: &Json) {
         let (text, action) = (step["text"].as_str().expect("a text"), step["action"].as_str());
         let lines = list_strings(&step["commands"]).flat_map(|line| self.fill_in_words(line));
         let lines = Vec::from_iter(lines);
-        if lines.iter().any(|line| line.contains("BACKUP_HOST")) {
-            return;
-        }
         self.transcript += &format!("{text}\n");
         for node in list_strings(&step["nodes"]) {
             self.control_process(action.expect("nodes belong to an action"), node);

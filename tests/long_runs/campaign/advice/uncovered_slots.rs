@@ -1,11 +1,11 @@
 //! Scenarios in which slots have no live owner.
 
-use super::Scenario;
 use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries, without_failover};
 use super::stage::{Stage, watch};
+use super::{Outcome, Scenario};
 use crate::campaign::bus::BusRelays;
-use crate::common::real_servers::Standalone;
+use crate::common::real_servers::{Standalone, set};
 
 pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("slots_uncovered replica_has_the_keys", |name| {
@@ -28,10 +28,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             name,
             in_memory().conf("cluster-replica-validity-factor 1").conf("repl-ping-replica-period 1"),
         );
+        set_saves_of_replicas(&stage, "3600 1");
         stage.break_link();
         std::thread::sleep(std::time::Duration::from_secs(65));
         stage.cluster.kill(&stage.primary);
-        stage.finish_with_takeover()
+        promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered indirect_replica_has_the_keys", |name| {
         let mut stage = Stage::new(name, in_memory());
@@ -79,12 +80,14 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
         }
         stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
-        stage.follow_all();
-        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         // `check` cannot know that the primary has saved nothing, so it names no backup.
         if super::IS_FRESH.get() {
             stage.keys = KEYS_OF_OTHER_SHARDS;
+        } else {
+            stage.decide_to_restore();
         }
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         stage.finish()
     }),
     Scenario("slots_uncovered owner_does_not_reply", |name| {
@@ -171,11 +174,28 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("slots_uncovered silent_replica_may_have_the_keys", |name| {
         let stage = Stage::new(name, in_memory());
+        set_saves_of_replicas(&stage, "3600 1");
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
-        stage.finish_with_takeover()
+        promote_saving_replica(stage)
+    }),
+    Scenario("slots_uncovered owner_has_the_keys", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("save 3600 1"));
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        stage.change(&stage.primary, "SET {06S}late 1");
+        stage.change(&stage.primary, "SAVE");
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+
+        stage.follow_until("Start");
+        stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.follow_all();
+        assert_eq!(stage.send(&stage.primary, "GET {06S}late"), "1");
+        stage.finish()
     }),
     Scenario("slots_uncovered replica_has_an_outdated_epoch", |name| {
         let stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
@@ -222,3 +242,19 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
 ];
+
+/// Sets `save` on all replicas, and waits until the exporter has read the settings again.
+fn set_saves_of_replicas(stage: &Stage, save_points: &str) {
+    for shard in 0..3 {
+        set(&stage.cluster, stage.cluster.replica(shard), "save", save_points);
+    }
+    std::thread::sleep(std::time::Duration::from_secs(3));
+    stage.exporter.fresh();
+}
+
+/// Only the replicas write files, so the first one must take over although it may lack writes.
+fn promote_saving_replica(mut stage: Stage) -> Outcome {
+    stage.follow_all();
+    set_saves_of_replicas(&stage, "");
+    stage.finish_with_takeover()
+}
