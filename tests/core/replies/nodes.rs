@@ -212,6 +212,7 @@ fn replication_is_parsed_for_both_roles() {
 
 #[test]
 fn cluster_info_is_that_of_the_recording() {
+    let mut compared = 0;
     for_every_node(|case| {
         let Ok(cluster) = &case.snapshot.cluster_info else { return };
         let observed = &case.state.truth["observed"]["cluster_state"][&case.name];
@@ -229,7 +230,9 @@ fn cluster_info_is_that_of_the_recording() {
                 fields.get(&format!("cluster_stats_messages{suffix}")).map_or(0, |n| n.parse().unwrap());
             assert_eq!(total, written, "{case}{suffix}: the types must add up to the server's own total");
         }
+        compared += 1;
     });
+    assert!(compared > 2000, "{compared} replies");
 }
 
 #[test]
@@ -297,6 +300,7 @@ fn previous_cluster_links_are_kept_unless_their_error_was_temporary_or_the_serve
 
 #[test]
 fn settings_are_those_that_were_requested() {
+    let mut compared = 0;
     for_every_node(|case| {
         let Ok(settings) = &case.snapshot.settings else { return };
         let words = case.files.words("CONFIG_GET_all");
@@ -307,12 +311,15 @@ fn settings_are_those_that_were_requested() {
         // 35 of them were not recorded; 6.2 lacks three more.
         let missing = if case.state.server == "redis-6.2.16" { 38 } else { 35 };
         assert!(naive.len() >= QUERIED_SETTINGS.len() - missing, "{case}: {} settings", naive.len());
+        compared += 1;
     });
+    assert!(compared > 2000, "{compared} replies");
 }
 
 #[test]
 fn single_values_are_parsed() {
     let mut counts = 0;
+    let mut compared = 0;
     for_every_node(|case| {
         let snapshot = &case.snapshot;
         let integer = |stem: &str| case.files.integer(stem);
@@ -343,7 +350,9 @@ fn single_values_are_parsed() {
             .collect();
         let naive = case.files.arrays("LATENCY_LATEST").into_iter();
         assert_eq!(read, naive.map(|words| words[..4].to_vec()).collect(), "{case}");
+        compared += 1;
     });
+    assert!(compared > 2000, "{compared} replies to LATENCY LATEST");
     assert!(counts > 500, "{counts} key counts");
 }
 
