@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair scenarios campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
 
 main_targets = demo demo-fault demo-heal test test-all test-core build deb fmt docs
 
@@ -79,9 +79,12 @@ fmt: ## format the code
 docs: ## regenerate documents and golden files; check the diff before you commit it
 	UPDATE=1 $(CARGO) test --locked --features demo --test core --test documents --test interfaces -- --test-threads 1 _up_to_date
 
-campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
+scenarios: ## follow the steps of every situation, each on the server that it needs; ONLY=WORD,WORD selects some
+	@$(if $(ONLY),CAMPAIGN_ONLY='$(ONLY)') scripts/test scenarios
+
+campaign: scenarios ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup
-	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1 --include-ignored --skip detection::
+	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1 --include-ignored --skip detection:: --skip advice::
 	CAMPAIGN=full $(CARGO) test --locked --test long_runs paging_chain
 	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test long_runs owner_pages -- --include-ignored --nocapture
 	CARGO="$(CARGO)" scripts/witness follower --suite procedures regressions obstacles --every-server $(if $(SEED),--seed $(SEED)) $(if $(JOBS),--jobs $(JOBS))

@@ -6,9 +6,11 @@
     reason = "tests choose the server by environment variables and wait with a time limit"
 )]
 
+use std::cell::RefCell;
 use std::ffi::OsStr;
 use std::fs::Permissions;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -23,35 +25,91 @@ use super::ports::free_ports;
 /// Longer than anything here takes, even on a busy machine: reached only when something hangs.
 pub const HANGS: Duration = Duration::from_secs(90);
 
+/// What a machine of CI may lack. Each line has a name, a colon and the reason.
+const ALLOWED_SKIPS: &str = include_str!("../allowed_skips.txt");
+
+/// A server and its command-line client.
+#[derive(Clone)]
+pub struct Programs {
+    pub server: String,
+    pub cli: String,
+}
+
+thread_local! {
+    /// The programs that this thread uses in place of the configured ones.
+    pub static THREAD_PROGRAMS: RefCell<Option<Programs>> = const { RefCell::new(None) };
+}
+
+fn choose_programs() -> Programs {
+    THREAD_PROGRAMS.with_borrow(Clone::clone).unwrap_or_else(|| Programs {
+        server: std::env::var("RCE_SERVER").unwrap_or_else(|_| "redis-server".into()),
+        cli: std::env::var("RCE_CLI").unwrap_or_else(|_| "redis-cli".into()),
+    })
+}
+
 /// The server program.
 pub fn server() -> String {
-    std::env::var("RCE_SERVER").unwrap_or_else(|_| "redis-server".into())
+    choose_programs().server
 }
 
 /// The client program.
 pub fn cli_program() -> String {
-    std::env::var("RCE_CLI").unwrap_or_else(|_| "redis-cli".into())
+    choose_programs().cli
 }
 
-/// Whether `program` is installed. If not, prints that a test is skipped; in CI (`CI` is set) it fails instead.
+/// Whether `program` is installed. If not, reports a skip.
 pub fn available(program: &str) -> bool {
-    let there =
-        Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok();
-    if !there {
-        skip_for_missing_tool(&format!("{program} is not installed"));
+    let status = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
+    let Err(error) = status else { return true };
+
+    assert_eq!(error.kind(), ErrorKind::NotFound, "{program} does not start: {error}");
+    skip(program);
+    false
+}
+
+/// Whether the machine has this loopback address. If not, reports a skip.
+pub fn has_loopback(ip: &str) -> bool {
+    let Err(error) = TcpListener::bind((ip, 0)) else { return true };
+
+    let lacks_protocol = error.raw_os_error() == Some(rustix::io::Errno::AFNOSUPPORT.raw_os_error());
+    assert!(lacks_protocol || error.kind() == ErrorKind::AddrNotAvailable, "{ip}: {error}");
+    skip(if ip.contains(':') { "IPv6" } else { ip });
+    false
+}
+
+/// Whether this user may be root in namespaces of its own. If not, reports a skip.
+pub fn has_namespaces() -> bool {
+    if !available("unshare") {
+        return false;
     }
-    there
+
+    let output = Command::new("unshare").args(["-rmn", "true"]).env("LC_ALL", "C").output().expect("unshare");
+    if output.status.success() {
+        return true;
+    }
+
+    // The last one is the error for a limit of 0 namespaces.
+    let refusals = ["Operation not permitted", "Permission denied", "No space left"];
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(refusals.iter().any(|refusal| error.contains(refusal)), "{error}");
+    skip("user namespaces");
+    false
 }
 
-/// Prints that a test is skipped because of a tool; in CI (`CI` is set) it fails instead.
-pub fn skip_for_missing_tool(why: &str) {
-    assert!(std::env::var_os("CI").is_none(), "{why}, and in CI a missing tool fails its test");
-    skip(why);
+/// Reports that the present test is skipped, because the machine lacks this thing. An error of a set-up must fail instead.
+pub fn skip(lacking: &str) {
+    skip_named(std::thread::current().name().unwrap_or("a test"), lacking);
 }
 
-/// Prints which test is skipped, and why. Not with `eprintln!`, whose output the test runner hides.
-pub fn skip(why: &str) {
-    let line = format!("skipped {}: {why}\n", std::thread::current().name().unwrap_or("a test"));
+/// Reports a skip in the line that `scripts/test` counts. In CI it fails, unless `tests/allowed_skips.txt` lists the thing.
+pub fn skip_named(test: &str, lacking: &str) {
+    if std::env::var_os("CI").is_some() {
+        let is_allowed = ALLOWED_SKIPS.lines().any(|line| line.starts_with(&format!("{lacking}: ")));
+        assert!(is_allowed, "{test} needs {lacking}, and tests/allowed_skips.txt does not let CI lack that");
+    }
+
+    // The test runner would hide the output of `eprintln!`.
+    let line = format!("skipped {test}: this machine lacks {lacking}\n");
     std::io::stderr().write_all(line.as_bytes()).expect("stderr");
 }
 

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::real_servers::{available, skip_for_missing_tool};
+use super::real_servers::{available, skip};
 
 /// The program that this environment variable names, else the installed one.
 pub(crate) fn program_name(variable: &str, installed: &str) -> String {
@@ -34,17 +34,15 @@ const OLDEST_KUBECTL: u64 = 22;
 /// The installed kubectl, unless it is too old.
 pub(crate) fn kubectl() -> Option<String> {
     let program = tool("RCE_KUBECTL", "kubectl");
-    let output = Command::new(&program).args(["version", "--client", "--output=json"]).output();
-    let version: Option<Value> = output.ok().and_then(|output| serde_json::from_slice(&output.stdout).ok());
-    let Some(version) = version else {
-        skip_for_missing_tool("kubectl is not installed: overlays are not rendered");
+    if !available(&program) {
         return None;
-    };
+    }
+
+    let output = Command::new(&program).args(["version", "--client", "--output=json"]).output().unwrap();
+    let version: Value = serde_json::from_slice(&output.stdout).expect("the version of kubectl");
     let minor = version["clientVersion"]["minor"].as_str().unwrap().trim_end_matches('+');
     if minor.parse::<u64>().unwrap() < OLDEST_KUBECTL {
-        skip_for_missing_tool(&format!(
-            "kubectl 1.{minor} is too old, wanted 1.{OLDEST_KUBECTL}: overlays are not rendered"
-        ));
+        skip(&format!("kubectl 1.{OLDEST_KUBECTL} or later"));
         return None;
     }
     Some(program)

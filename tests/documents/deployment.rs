@@ -17,7 +17,6 @@ mod systemd;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::Value;
 
@@ -46,11 +45,6 @@ fn list(value: &Value) -> &[Value] {
 
 fn as_text(value: &Value) -> &str {
     value.as_str().unwrap_or_else(|| panic!("{value} is not a string"))
-}
-
-/// Whether a program can be run with these arguments.
-fn is_runnable(program: &str, words: &[&str]) -> bool {
-    Command::new(program).args(words).output().is_ok_and(|output| output.status.success())
 }
 
 #[test]

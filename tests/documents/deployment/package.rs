@@ -4,13 +4,12 @@ use std::path::Path;
 
 use pulldown_cmark::{Event, Parser, Tag};
 
-use super::{absolute, files, is_runnable, run, text};
-use crate::common::real_servers::skip_for_missing_tool;
+use super::{absolute, files, run, text};
+use crate::common::real_servers::available;
 
 #[test]
 fn package_declares_its_libraries_and_has_no_dead_link() {
-    if !is_runnable("dpkg-shlibdeps", &["--version"]) {
-        skip_for_missing_tool("dpkg-dev is not installed: no package is built");
+    if !available("dpkg-shlibdeps") {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::process::Command;
 use std::thread::JoinHandle;
 
-use crate::common::real_servers::skip;
+use crate::common::real_servers::has_loopback;
 
 const CLUSTERS: &str = r#"{"clusters":[{"name":"orders"}]}"#;
 
@@ -64,9 +64,11 @@ fn has_header(request: &[String], name: &str, value: &str) -> bool {
 #[test]
 fn gets_the_answer_through_a_proxy_that_refuses_http_1_0() {
     for host in ["127.0.0.1", "[::1]"] {
-        let Ok(listener) = TcpListener::bind(format!("{host}:0")) else {
-            return skip("this machine has no IPv6");
-        };
+        if host == "[::1]" && !has_loopback("::1") {
+            return;
+        }
+
+        let listener = TcpListener::bind(format!("{host}:0")).unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let proxy = start_proxy(listener);
         let answer = ask(&format!("http://admin:s3%40cret@{address}/redis/"));

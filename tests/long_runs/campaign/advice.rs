@@ -3,7 +3,7 @@
 //! and no P1 or P2 may be open.
 //!
 //! Every situation whose steps change something has a scenario. One in which a node is down is played again with the steps of `check`.
-//! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
+//! `make scenarios` plays all, each on the server that it needs. `CAMPAIGN_ONLY=WORD,WORD` selects some.
 
 mod client_view;
 mod decisions;
@@ -20,6 +20,7 @@ mod new_connections;
 mod nodes;
 mod replicas;
 mod requests;
+mod servers;
 mod shell;
 mod stage;
 mod uncovered_slots;
@@ -32,9 +33,10 @@ use redis_cluster_exporter::advice::{AT_THE_END, PROCEDURES_PAGE};
 use redis_cluster_exporter::checks::CHECKS;
 
 use super::planned_operations::is_full_run;
-use crate::common::real_servers::{available, server};
+use crate::common::real_servers::{THREAD_PROGRAMS, available, server, skip_named};
 use crate::common::recommended_commands::CHANGING;
 use fresh_check::{HAD_NODE_DOWN, IS_FRESH};
+use servers::Server;
 
 /// Number of scenarios that are played at the same time. They mostly wait.
 const MAX_SCENARIOS: usize = 8;
@@ -42,14 +44,14 @@ const MAX_SCENARIOS: usize = 8;
 /// The checks whose scenarios the short form plays: wrong steps lose keys there.
 const SHORT_FORM: &str = "data_lost,split_brain,orphaned_keys,quorum_lost";
 
-const HEAD: &str = "| finding and situation | keys readable | keys writable | replicas in sync | P1 and P2 findings |\n\
-                    |---|--:|--:|--:|--:|\n";
+const HEAD: &str = "| finding and situation | server | keys readable | keys writable | replicas in sync | P1 and P2 findings |\n\
+                    |---|---|--:|--:|--:|--:|\n";
 
 /// A situation on real servers: the code of the check with the name of the situation, and the function that plays it.
 struct Scenario(&'static str, fn(&'static str) -> Outcome);
 
-/// The cells of the table; as error, what the server lacks for the scenario.
-type Outcome = Result<String, &'static str>;
+/// The cells of the table; as error, the server that the scenario needs and the machine lacks.
+type Outcome = Result<String, Server>;
 
 fn all_scenarios() -> impl Iterator<Item = &'static Scenario> {
     let topology = [
@@ -114,35 +116,47 @@ fn steps_of_findings_make_the_cluster_well_again() {
             "{word} in CAMPAIGN_ONLY selects no scenario"
         );
     }
+
     let waiting =
         Mutex::new(all_scenarios().filter(|scenario| only.split(',').any(|word| scenario.0.contains(word))));
-    let (rows, failed) = (Mutex::new(Vec::new()), Mutex::new(Vec::new()));
+    let failed = Mutex::new(Vec::new());
+    print!("{HEAD}");
     std::thread::scope(|scope| {
         for _ in 0..MAX_SCENARIOS {
             scope.spawn(|| {
                 loop {
-                    let Some(Scenario(name, play)) = waiting.lock().unwrap().next() else { return };
-                    for is_fresh in [false, true] {
-                        IS_FRESH.set(is_fresh);
-                        let title = format!("`{name}`{}", if is_fresh { ", by `check`" } else { "" });
-                        match catch_unwind(|| play(name)) {
-                            Ok(Ok(cells)) => rows.lock().unwrap().push(format!("| {title} | {cells} |\n")),
-                            Ok(Err(need)) => {
-                                rows.lock().unwrap().push(format!("| {title} | needs {need} | | | |\n"));
-                            }
-                            Err(_) => failed.lock().unwrap().push(title),
-                        }
-                        if !HAD_NODE_DOWN.take() {
-                            break;
-                        }
-                    }
+                    let Some(scenario) = waiting.lock().unwrap().next() else { return };
+                    let failures = play_scenario(scenario);
+                    failed.lock().unwrap().extend(failures);
                 }
             });
         }
     });
-    let (mut rows, failed) = (rows.into_inner().unwrap(), failed.into_inner().unwrap());
-    rows.sort();
-    let table = format!("{HEAD}{}", rows.concat());
-    println!("{table}");
+
+    let failed = failed.into_inner().unwrap();
     assert!(failed.is_empty(), "failed: {failed:#?}");
+}
+
+/// Plays a scenario, and again with the steps of `check` if a node was down. Returns the titles of the runs that have failed.
+fn play_scenario(Scenario(name, play): &Scenario) -> Vec<String> {
+    let mut failed = Vec::new();
+    for is_fresh in [false, true] {
+        IS_FRESH.set(is_fresh);
+        HAD_NODE_DOWN.set(false);
+        THREAD_PROGRAMS.set(None);
+
+        let title = format!("`{name}`{}", if is_fresh { ", by `check`" } else { "" });
+        let result = catch_unwind(|| match play(name) {
+            Ok(cells) => println!("| {title} | {} | {cells} |", super::version()),
+            Err(Server(lacking)) => skip_named(&title, lacking),
+        });
+        if result.is_err() {
+            failed.push(title);
+        }
+
+        if !HAD_NODE_DOWN.get() {
+            break;
+        }
+    }
+    failed
 }

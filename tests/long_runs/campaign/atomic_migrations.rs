@@ -10,7 +10,7 @@ use super::server_state::ServerState;
 use super::watched_clusters::{
     LIMITS, MIGRATION_FAILED, MIGRATION_SILENT, MIGRATION_SLOW, WatchedClusters, exporter_config, wait_until,
 };
-use crate::common::real_servers::{Cluster, cli, id, set, skip_for_missing_tool};
+use crate::common::real_servers::{Cluster, cli, id, set, skip};
 
 /// Number of keys in slot 0; with [`DELAY`] their snapshot takes ten seconds.
 const KEYS: usize = 2000;
@@ -38,7 +38,7 @@ fn boot() -> Option<(Cluster, MigrationKind)> {
     } else if knows(&["CLUSTER", "MIGRATION", "STATUS", "ALL"]) {
         MigrationKind::Redis
     } else {
-        skip_for_missing_tool("atomic migrations need Valkey 9 or Redis 8.4");
+        skip("Valkey 9 or Redis 8.4 as RCE_SERVER");
         return None;
     };
     for key in 0..KEYS / 100 {

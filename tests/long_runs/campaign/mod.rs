@@ -118,7 +118,9 @@ fn run_scenarios(scenarios: &[(&str, Scenario)]) {
     let began = Instant::now();
     std::thread::scope(|scope| {
         for _ in 0..MAX_CLUSTERS {
-            scope.spawn(|| {
+            // A skip is reported with the name of its thread.
+            let test = std::thread::current().name().unwrap_or("campaign").to_owned();
+            let worker = std::thread::Builder::new().name(test).spawn_scoped(scope, || {
                 while let Some(at) =
                     Some(next.fetch_add(1, Ordering::Relaxed)).filter(|at| *at < scenarios.len())
                 {
@@ -129,6 +131,7 @@ fn run_scenarios(scenarios: &[(&str, Scenario)]) {
                     }
                 }
             });
+            worker.expect("a thread");
         }
     });
     let rows: String = tables.iter().map(Results::text).collect();

@@ -5,7 +5,7 @@ use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::WatchedClusters;
 use crate::common::real_servers::Cluster;
-use crate::common::real_servers::{await_that, id, set};
+use crate::common::real_servers::{await_that, id, set, skip};
 
 /// A slot of the first primary.
 const SLOT: u16 = 0;
@@ -228,7 +228,7 @@ pub(crate) fn without_full_coverage(table: &Results) {
 
     // Servers with this command also forward CLUSTER FORGET to their peers.
     if cluster.cli(first, &["CLUSTER", "MYSHARDID"]).len() == 40 {
-        return;
+        return skip("a server before 7.2, which forgets a node alone");
     }
     let mut act = stage.measure("one of three nodes forgotten by one");
     let gone = id(&cluster, third);

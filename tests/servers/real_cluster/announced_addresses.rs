@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 
 use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, free_port, server, skip};
+use crate::common::real_servers::{Cluster, available, await_that, free_port, has_loopback, server};
 use crate::common::tcp_relay::Relay;
 
 fn host_and_port(address: &str) -> (&str, u16) {
@@ -19,8 +19,7 @@ fn address_map_makes_nodes_behind_nat_reachable() {
     // At these addresses nodes reach each other's bus through relays. Clients cannot connect: no other port is open
     // there.
     const INSIDE: &str = "127.0.0.77";
-    if TcpListener::bind((INSIDE, 0)).is_err() {
-        skip("this machine has no loopback address but 127.0.0.1");
+    if !has_loopback(INSIDE) {
         return;
     }
     let cluster = Cluster::of(3, 0).boot();

@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::Runtime;
 
 use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server, skip};
+use crate::common::real_servers::{Cluster, available, await_that, has_namespaces, server};
 
 const STALLS: &str = "rediscluster_node_stalls_total";
 const IN_NAMESPACE: &str = "RCE_IN_NAMESPACE";
@@ -30,15 +30,17 @@ fn enter_namespace() -> bool {
     if std::env::var_os(IN_NAMESPACE).is_some() {
         return true;
     }
-    if !Command::new("unshare").args(["-rn", "sh", "-c", SET_UP]).status().is_ok_and(|it| it.success()) {
-        skip("this user cannot filter packets in a network namespace");
+    if !available("ip") || !available("/usr/sbin/nft") || !has_namespaces() {
         return false;
     }
+
     let mut test = Command::new("unshare");
     test.args(["-rn", "sh", "-c", &format!("{SET_UP} && exec \"$0\" --exact \"$1\"")]);
     test.arg(std::env::current_exe().unwrap()).arg(std::thread::current().name().unwrap());
-    let output = String::from_utf8(test.env(IN_NAMESPACE, "yes").output().unwrap().stdout).unwrap();
-    assert!(output.contains("ok. 1 passed"), "{output}");
+    let output = test.env(IN_NAMESPACE, "yes").output().unwrap();
+
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(printed.contains("ok. 1 passed"), "{printed}");
     false
 }
 

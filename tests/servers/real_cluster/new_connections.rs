@@ -157,7 +157,7 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
     assert_eq!(cluster.list_poll_connections(), connections, "the old connections stay");
 
     if !cluster.cli(node, &["CLUSTER", "MYSHARDID"]).starts_with("ERR") {
-        return skip("only servers before 7.2 announce port 0");
+        return skip("a server before 7.2, which announces port 0");
     }
     cluster.all(&["CONFIG", "SET", "tls-cluster", "no"]);
     let all = Vec::from_iter(cluster.nodes().iter().map(|node| (&**node, "wrong_announced_address")));

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::common::authority::Authority;
-use crate::common::real_servers::{Cluster, available, await_that, cli_program, id, server, skip};
+use crate::common::real_servers::{Cluster, available, await_that, cli_program, has_loopback, id, server};
 
 /// A cluster, and the options with which the exporter and redis-cli reach it.
 struct Setup {
@@ -19,8 +19,7 @@ impl Setup {
         if !available(&server()) {
             return None;
         }
-        if std::net::TcpListener::bind("[::1]:0").is_err() {
-            skip("this machine has no IPv6");
+        if !has_loopback("::1") {
             return None;
         }
         let authority = Authority::new();

@@ -1,7 +1,7 @@
 //! Seeds: one is enough, dead ones do no harm, and IPv6 addresses and Unix sockets work.
 
 use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, Standalone, available, free_port, server, skip};
+use crate::common::real_servers::{Cluster, Standalone, available, free_port, has_loopback, server};
 
 #[test]
 fn cluster_is_found_when_one_of_two_seeds_is_dead() {
@@ -54,8 +54,7 @@ fn ipv6_addresses_work() {
     if !available(&server()) {
         return;
     }
-    if std::net::TcpListener::bind("[::1]:0").is_err() {
-        skip("this machine has no IPv6 loopback");
+    if !has_loopback("::1") {
         return;
     }
     let cluster = Cluster::of(3, 0).host("::1").boot();

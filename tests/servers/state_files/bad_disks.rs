@@ -9,7 +9,7 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 use super::bad_files::NEWER;
 use super::{assert_complete, assert_monitors, simulate_cluster};
 use crate::common::exporter::Exporter;
-use crate::common::real_servers::{available, end, skip};
+use crate::common::real_servers::{available, end, has_namespaces};
 use crate::common::state_directory::{
     FAILED_SAVES, SAVES, StateDirectory, await_count, count_messages, stop,
 };
@@ -17,12 +17,10 @@ use crate::common::state_directory::{
 /// Starts an exporter in a mount namespace of its own, after a script that gets the directory as `$0`. File permissions would
 /// not stop root.
 fn start_after_mount(script: &str, directory: &StateDirectory, seed: &str) -> Option<Exporter> {
-    let trial =
-        Command::new("unshare").args(["-rm", "mount", "-t", "tmpfs", "none", directory.path()]).output();
-    if !trial.is_ok_and(|output| output.status.success()) {
-        skip("this user cannot create a mount namespace");
+    if !available("mount") || !has_namespaces() {
         return None;
     }
+
     let script = format!("set -e; {script}; exec \"$@\"");
     let wrapper = ["unshare", "-rm", "sh", "-c", &script, directory.path()];
     Some(Exporter::start_through(&wrapper, &["--storage.path", directory.path(), seed]))

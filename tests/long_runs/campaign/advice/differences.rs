@@ -4,6 +4,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 
 use super::faults::{primaries, without_failover};
+use super::servers::{VALKEY_9, play_on};
 use super::stage::Stage;
 use super::{Outcome, Scenario};
 
@@ -12,7 +13,7 @@ const NEW_FUNCTION: &str = "\nredis.register_function('two', function() return 2
 
 pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("nodes_differ functions_are_missing", |name| {
-        let mut stage = with_library(name)?;
+        let mut stage = with_library(name);
         stage.change(&stage.primary, "FUNCTION FLUSH");
         stage.follow_all();
         assert_eq!(stage.send(&stage.primary, "FCALL one 0"), "1");
@@ -40,18 +41,16 @@ pub(super) static SCENARIOS: &[Scenario] = &[
 ];
 
 /// A cluster whose primaries have the same library.
-fn with_library(name: &'static str) -> Result<Stage, &'static str> {
+fn with_library(name: &'static str) -> Stage {
     let stage = Stage::new(name, primaries());
     for node in stage.cluster.nodes() {
-        if stage.cluster.cli(node, &["FUNCTION", "LOAD", OLD_LIBRARY]) != "app" {
-            return Err("Redis 7.0");
-        }
+        assert_eq!(stage.cluster.cli(node, &["FUNCTION", "LOAD", OLD_LIBRARY]), "app");
     }
-    Ok(stage)
+    stage
 }
 
 fn deploy_to_one_primary(name: &'static str) -> Outcome {
-    let mut stage = with_library(name)?;
+    let mut stage = with_library(name);
     let (file, code) = (stage.cluster.file(&stage.primary, "app.lua"), [OLD_LIBRARY, NEW_FUNCTION].concat());
     std::fs::write(&file, &code).expect("a file");
     stage.cluster.cli(&stage.primary, &["FUNCTION", "LOAD", "REPLACE", &code]);
@@ -60,10 +59,8 @@ fn deploy_to_one_primary(name: &'static str) -> Outcome {
 }
 
 fn restart_with_one_database(name: &'static str) -> Outcome {
+    play_on(&[VALKEY_9])?;
     let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
-    if stage.setting(&stage.primary, "cluster-databases").is_empty() {
-        return Err("Valkey 9");
-    }
     // The restart of the replica is a clean one, in which it could save.
     let restart = |stage: &Stage, node: &str| {
         stage.send(node, "SHUTDOWN");

@@ -172,7 +172,7 @@ impl Stage {
     }
 
     /// Adds a node that follows the first replica. Newer servers repair that themselves.
-    pub(super) fn add_indirect_replica(&mut self) -> Result<String, &'static str> {
+    pub(super) fn add_indirect_replica(&mut self) -> String {
         let added = self.add_replica();
         let (from, to) = (self.id(&self.primary), self.id(&self.replica));
         self.cluster.kill(&added);
@@ -180,11 +180,8 @@ impl Stage {
         self.cluster.start(&added);
         self.await_reply(&added, "INFO replication", "master_link_status:up");
         std::thread::sleep(Duration::from_secs(4));
-        if self.cluster.myself(&added)[3] == to {
-            Ok(added)
-        } else {
-            Err("a server that keeps chains of replicas")
-        }
+        assert_eq!(self.cluster.myself(&added)[3], to, "the server has repaired the chain");
+        added
     }
 
     /// Changes the lines with this text in the `nodes.conf` of a node that does not run. That stands in for a race.
@@ -203,18 +200,9 @@ impl Stage {
         }
     }
 
-    /// Whether the servers hide the keys of slots that they do not own, as Redis does from 8.4 on.
-    pub(super) fn hides_keys(&self) -> bool {
-        !self.send(&self.primary, "TRIMSLOTS").starts_with("ERR unknown")
-    }
-
-    /// Takes a slot away from its owner, which keeps the keys. As error, the server that the scenario needs.
-    pub(super) fn unassign_slot(&self, slot: &str, needs_hidden_keys: bool) -> Result<(), &'static str> {
-        if self.hides_keys() != needs_hidden_keys {
-            return Err(if needs_hidden_keys { "Redis 8.4" } else { "a server that shows such keys" });
-        }
+    /// Takes a slot away from its owner, which keeps the keys.
+    pub(super) fn unassign_slot(&self, slot: &str) {
         self.cluster.all(&["CLUSTER", "DELSLOTS", slot]);
-        Ok(())
     }
 
     /// Restarts the first primary with a clock that the scenario can set.

@@ -10,6 +10,7 @@ use redis::cmd;
 
 use super::client_view::connect;
 use super::faults::{repeat, without_failover};
+use super::servers::{REDIS_7_2, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::Stage;
 use super::{Outcome, Scenario};
 use crate::campaign::load::write_bytes;
@@ -23,9 +24,6 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("memory_exhaustion bus_buffers", |name| {
         let mut stage = Stage::new(name, without_failover().conf("maxmemory 30mb"));
-        if stage.setting(&stage.primary, "cluster-link-sendbuf-limit").is_empty() {
-            return Err("Redis 7");
-        }
         let peer = stop_reading(&mut stage, 5);
         send_large_values(&stage, &["PUBLISH", "news"], || stage.is_firing());
         let _publisher = stage.keep_sending("PUBLISH news x");
@@ -61,10 +59,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("load_imbalanced", |name| {
+        play_on(&[VALKEY_9, REDIS_8_6])?;
         let mut stage = Stage::new(name, Cluster::of(3, 0));
-        if stage.setting(&stage.primary, "cluster-slot-stats-enabled").is_empty() {
-            return Err("Redis 8.2 or Valkey 8");
-        }
         let mut client = connect(&stage.cluster, &stage.primary).expect("a connection");
         let mut reads = redis::pipe();
         (0..500).for_each(|_| _ = reads.cmd("GET").arg("{06S}hot"));
@@ -104,9 +100,6 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("eviction_pressure clients_evicted_keys", |name| {
         let (mut stage, _reader) = start_slow_cache(name);
-        if stage.setting(&stage.primary, "maxmemory-clients").is_empty() {
-            return Err("Redis 7");
-        }
         let burst = |stage: &Stage| {
             let mut client = TcpStream::connect(&stage.primary).expect("a connection");
             for number in (1..=2000).chain(1..=700) {
@@ -136,10 +129,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("big_keys", |name| {
+        play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, Cluster::of(3, 0));
-        if !stage.send(&stage.primary, "INFO keysizes").contains("Keysizes") {
-            return Err("Redis 8");
-        }
         stage.send(&stage.primary, "SETRANGE {06S}big 20000000 x");
         stage.fill_in("KEY", "{06S}big");
         stage.finish()
@@ -159,10 +150,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("fragmentation_high needs_restart", |name| {
+        play_on(&[REDIS_7_2])?;
         let mut stage = Stage::with_config(name, without_failover(), "limits: {fragmentation_bytes: 40MB}");
-        if stage.send(&stage.replica, "CONFIG SET activedefrag yes") != "OK" {
-            return Err("a build that can defragment");
-        }
+        stage.change(&stage.replica, "CONFIG SET activedefrag yes");
         stage.change(&stage.replica, "CONFIG SET active-defrag-ignore-bytes 1mb");
         // The commands of an open transaction lie between those of one that is discarded, and are never moved.
         let mut clients = [(); 2].map(|()| TcpStream::connect(&stage.replica).expect("a connection"));
@@ -182,11 +172,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("fragmentation_high defragmentation_is_too_slow", |name| {
+        play_on(&[REDIS_7_2])?;
         let shape = Cluster::of(3, 0).node_timeout_ms(60_000);
         let mut stage = Stage::with_config(name, shape, "limits: {fragmentation_bytes: 40MB}");
-        if stage.send(&stage.node(1), "CONFIG SET activedefrag yes") != "OK" {
-            return Err("a build that can defragment");
-        }
         // With this little CPU time, one pass over so many keys takes minutes.
         write_and_delete(&stage, 1_200_000, 60, 2);
         for setting in ["active-defrag-ignore-bytes 1mb", "active-defrag-cycle-max 1", "activedefrag yes"] {
@@ -199,11 +187,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("fragmentation_high gaps_between_objects", |name| {
+        play_on(&[REDIS_7_2])?;
         let mut stage = Stage::with_config(name, fragmenting(), "limits: {fragmentation_bytes: 40MB}");
-        if stage.send(&stage.node(1), "CONFIG SET activedefrag yes") != "OK" {
-            return Err("a build that can defragment");
-        }
-        stage.change(&stage.node(1), "CONFIG SET activedefrag no");
         stage.cluster.all(&[
             "CONFIG",
             "SET",

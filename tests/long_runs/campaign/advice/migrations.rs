@@ -3,6 +3,7 @@
 use std::net::TcpListener;
 
 use super::faults::{in_memory, primaries};
+use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::{Stage, watch};
 use super::{Outcome, Scenario};
 use crate::campaign::load::write_bytes;
@@ -70,6 +71,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("migration_stalled atomic_migration_stopped", |name| {
+        play_on(&[VALKEY_9])?;
         let mut stage = Stage::new(
             name,
             primaries()
@@ -77,23 +79,21 @@ pub(super) static SCENARIOS: &[Scenario] = &[
                 .conf("masteruser repl")
                 .conf("masterauth secret"),
         );
-        if !is_valkey_9(&stage) {
-            return Err("Valkey 9");
-        }
-        start_atomic_migration(&stage)?;
+        start_atomic_migration(&stage);
         stage.fill_in(" USER ", " repl ");
         stage.follow_all();
         stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
         stage.finish()
     }),
     Scenario("migration_stalled atomic_migration_stopped", |name| {
+        play_on(&[REDIS_8_6, VALKEY_9])?;
         let mut stage = Stage::with_config(
             name,
             primaries().conf("rdb-key-save-delay 50000"),
             "limits: {migration_silent_seconds: 3s}",
         );
         write_bytes(&stage.primary, 1_000_000, 100);
-        start_atomic_migration(&stage)?;
+        start_atomic_migration(&stage);
         stage.exporter.fresh();
         stage.restart(&stage.node(1));
         stage.follow_all();
@@ -101,22 +101,30 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("migration_unsafe", |name| {
+        play_on(&[VALKEY_9, REDIS_8_6])?;
         let stage = Stage::with_config(
             name,
             primaries().conf("maxmemory 100mb").conf("rdb-key-save-delay 100000"),
             "limits: {migration_incoming_ratio: 0.000001}",
         );
         write_bytes(&stage.primary, 10_000_000, 1000);
-        start_atomic_migration(&stage)?;
+        start_atomic_migration(&stage);
         stage.finish()
     }),
     Scenario("orphaned_keys no_node_owns_the_slots", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
         let stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", false)?;
+        stage.unassign_slot("0");
         stage.finish()
     }),
-    Scenario("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
-    Scenario("orphaned_keys server_hides_the_keys", move_slot_without_keys),
+    Scenario("orphaned_keys another_node_owns_the_slots", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
+        move_slot_without_keys(name)
+    }),
+    Scenario("orphaned_keys server_hides_the_keys", |name| {
+        play_on(&[REDIS_8_6])?;
+        move_slot_without_keys(name)
+    }),
     Scenario("orphaned_keys keys_from_a_file", load_keys_of_another_primary),
     Scenario("migration_stalled keys_from_a_file", load_keys_of_another_primary),
     Scenario("orphaned_keys replica_keeps_lost_keys", take_slot_by_force),
@@ -176,9 +184,7 @@ fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
 
 /// The source fails over after a key has moved. The first list brings it back, and the second one closes the slot.
 fn fail_source(name: &'static str) -> Outcome {
-    if super::super::version().starts_with("Valkey") {
-        return Err("Redis");
-    }
+    play_on(&[REDIS_7_0, REDIS_8_6])?;
     let mut stage = open_slot(name, in_memory());
     let target = stage.node(1);
     stage.change(&stage.primary, &format!("MIGRATE {} {{06S}}moved 0 5000", target.replace(':', " ")));
@@ -196,6 +202,7 @@ fn fail_source(name: &'static str) -> Outcome {
 
 /// Another primary takes slot 0. Its former owner deletes the keys, and the replica keeps them.
 fn take_slot_by_force(name: &'static str) -> Outcome {
+    play_on(&[REDIS_7_0])?;
     let mut stage = Stage::new(name, in_memory());
     let owner = stage.node(1);
     stage.change(&stage.primary, "SET {06S}kept value");
@@ -204,9 +211,7 @@ fn take_slot_by_force(name: &'static str) -> Outcome {
     stage.change(&owner, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&owner)));
     stage.await_reply(&stage.primary, "GET {06S}kept", "MOVED");
     stage.exporter.fresh();
-    if !stage.send(&stage.replica, "KEYS {06S}kept").contains("kept") {
-        return Err("Redis before 7.2");
-    }
+    assert_eq!(stage.send(&stage.replica, "KEYS {06S}kept"), "{06S}kept");
     stage.decide_to_restore();
     assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
     stage.finish()
@@ -217,32 +222,31 @@ fn is_valkey_9(stage: &Stage) -> bool {
 }
 
 /// Starts to move slot 0 to the second primary.
-fn start_atomic_migration(stage: &Stage) -> Result<(), &'static str> {
+fn start_atomic_migration(stage: &Stage) {
     let target = stage.node(1);
     if is_valkey_9(stage) {
         stage.change(
             &stage.primary,
             &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE {}", stage.id(&target)),
         );
-    } else if stage.send(&target, "CLUSTER MIGRATION IMPORT 0 0").starts_with("ERR unknown") {
-        return Err("Redis 8.4 or Valkey 9");
+    } else {
+        let reply = stage.send(&target, "CLUSTER MIGRATION IMPORT 0 0");
+        assert!(!reply.starts_with("ERR"), "{reply}");
     }
-    Ok(())
 }
 
 /// The first primary restarts with a key that its new owner does not have.
 fn load_keys_of_another_primary(name: &'static str) -> Outcome {
+    play_on(&[REDIS_7_0])?;
     let mut stage = Stage::new(name, primaries());
     let owner = stage.node(1);
     stage.change(&stage.primary, "SET {06S}deleted old");
-    stage.unassign_slot("0", false)?;
+    stage.unassign_slot("0");
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
     stage.restart(&stage.primary);
     stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
-    if !stage.send(&stage.primary, "CLUSTER NODES").contains("[0-<-") {
-        return Err("a server that keeps such keys");
-    }
+    assert!(stage.send(&stage.primary, "CLUSTER NODES").contains("[0-<-"), "the slot is not importing");
     if name.starts_with("orphaned_keys") {
         stage.change(&stage.primary, "CLUSTER SETSLOT 0 STABLE");
     }
@@ -257,10 +261,9 @@ fn load_keys_of_another_primary(name: &'static str) -> Outcome {
 /// Slot 0 gets another owner, where a client then writes one of its keys again.
 fn move_slot_without_keys(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, primaries());
-    let hides_keys = name.ends_with("server_hides_the_keys");
     let owner = stage.node(1);
     stage.change(&stage.primary, "SET {06S} old");
-    stage.unassign_slot("0", hides_keys)?;
+    stage.unassign_slot("0");
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&owner, "SET {06S} new", "OK");
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");

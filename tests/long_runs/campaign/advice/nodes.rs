@@ -5,6 +5,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::faults::{primaries, repeat, without_failover};
+use super::servers::{VALKEY_9, play_on};
 use super::stage::{Stage, watch};
 use super::{Outcome, Scenario};
 use crate::common::authority::Authority;
@@ -52,10 +53,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("view_incomplete replies_are_cut_off", |name| {
+        play_on(&[VALKEY_9])?;
         let mut stage = Stage::new(name, primaries());
-        if !stage.send(&stage.primary, "INFO server").contains("valkey_version:9") {
-            return Err("Valkey 9");
-        }
         stage.cluster.all(&["CONFIG", "SET", "client-output-buffer-limit", "normal 16kb 0 0"]);
         // The longest replies are those on a new connection.
         for node in stage.cluster.nodes() {

@@ -1,6 +1,7 @@
 //! Scenarios in which a shard lacks a replica that could take over.
 
 use super::faults::{in_memory, repeat, without_failover};
+use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::Stage;
 use super::{Outcome, Scenario};
 use crate::campaign::bus::BusRelays;
@@ -14,8 +15,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("replica_orphaned another_node_owns_the_slots", |name| {
+        play_on(&[REDIS_7_0])?;
         let mut stage = Stage::new(name, in_memory());
-        stage.add_indirect_replica()?;
+        stage.add_indirect_replica();
         stage.finish()
     }),
     Scenario("replica_link_down login_refused", |name| {
@@ -148,9 +150,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("replication_lag_critical buffers_too_small", |name| {
         // A replica of Valkey reads so much between two pauses that it catches up within seconds.
-        if super::super::version().starts_with("Valkey") {
-            return Err("Redis");
-        }
+        play_on(&[REDIS_7_0, REDIS_8_6])?;
         let shape = without_failover().conf("client-output-buffer-limit replica 0 2mb 600");
         let mut stage =
             Stage::new(name, shape.conf("repl-backlog-size 1mb").conf("enable-debug-command yes"));
@@ -176,6 +176,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("replication_lag stream_has_not_begun", |name| {
+        play_on(&[REDIS_7_0])?;
         let shape =
             without_failover().conf("repl-diskless-sync yes\nrepl-diskless-load swapdb\nrepl-timeout 300");
         let mut stage = Stage::with_config(name, shape, "limits: {replication_lag_seconds: 5s}");
@@ -189,9 +190,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             let silence = ["2", "3", "4", "5"].map(|seconds| format!("master_last_io_seconds_ago:{seconds}"));
             silence.iter().any(|line| info.contains(line))
         };
-        if !(0..15).any(has_missed_stream) {
-            return Err("a primary that misses the acknowledgement");
-        }
+        assert!((0..40).any(has_missed_stream), "the primary has never missed the acknowledgement");
         stage.fill_in(" USER ", " default ");
         stage.finish()
     }),
@@ -216,12 +215,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("failure_domain_risk", |name| {
+        play_on(&[VALKEY_9])?;
         let mut stage = Stage::new(name, in_memory().conf("cluster-allow-replica-migration no"));
         // Zone a has two of three primaries, and the whole first shard.
         for (node, zone) in stage.cluster.nodes().iter().zip(["a", "a", "b", "a", "c", "c"]) {
-            if stage.send(node, &format!("CONFIG SET availability-zone {zone}")) != "OK" {
-                return Err("Valkey 8");
-            }
+            stage.change(node, &format!("CONFIG SET availability-zone {zone}"));
         }
         let new = stage.start_new_server();
         stage.change(&new, "CONFIG SET availability-zone b");

@@ -2,6 +2,7 @@
 
 use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries, without_failover};
+use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::{Stage, watch};
 use super::{Outcome, Scenario};
 use crate::campaign::bus::BusRelays;
@@ -35,16 +36,12 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered indirect_replica_has_the_keys", |name| {
+        play_on(&[REDIS_7_0])?;
         let mut stage = Stage::new(name, in_memory());
-        let added = stage.add_indirect_replica()?;
+        let added = stage.add_indirect_replica();
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&added, "CLUSTER INFO", "cluster_state:fail");
-        // Valkey 9 elects it for a replica without slots, and then deletes its keys.
-        std::thread::sleep(std::time::Duration::from_secs(10));
-        if stage.send(&added, "DBSIZE") == "0" {
-            return Err("a server that does not elect it");
-        }
         stage.let_failed_nodes_rejoin();
         // The old replica can go on following the old primary, which is a replica itself now.
         if stage.cluster.myself(&stage.replica)[3] == stage.id(&stage.primary) {
@@ -125,36 +122,38 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("slots_uncovered former_owner_has_the_keys", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
         let stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", false)?;
+        stage.unassign_slot("0");
         stage.finish()
     }),
     Scenario("slots_uncovered servers_hide_their_keys", |name| {
+        play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", true)?;
+        stage.unassign_slot("0");
         stage.read_finding();
         let listed = stage.send(&stage.primary, "KEYS *").lines().count();
         assert!(stage.send(&stage.primary, "DBSIZE").parse::<usize>().expect("a number") > listed);
         stage.finish()
     }),
     Scenario("slots_uncovered servers_hide_their_keys", |name| {
+        play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", true)?;
+        stage.unassign_slot("0");
         // This exporter has not seen the former owner.
         stage.exporter = watch(stage.cluster.nodes(), "", "");
         stage.finish()
     }),
     Scenario("slots_uncovered no_node_has_keys", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
         let stage = Stage::new(name, in_memory());
-        stage.unassign_slot("1", false)?;
+        stage.unassign_slot("1");
         stage.finish()
     }),
     Scenario("slots_uncovered replica_of_a_replica_has_the_keys", |name| {
-        let stage = Stage::new(name, in_memory().conf("appendonly yes"));
         // Redis 8.6.3 hangs in an endless loop when two nodes are replicas of each other.
-        if stage.hides_keys() {
-            return Err("a server that survives such a cycle");
-        }
+        play_on(&[REDIS_7_0, VALKEY_9])?;
+        let stage = Stage::new(name, in_memory().conf("appendonly yes"));
         let (own, other) = (stage.id(&stage.primary), stage.id(&stage.replica));
         stage.cluster.kill(&stage.primary);
         stage.cluster.kill(&stage.replica);
@@ -198,6 +197,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("slots_uncovered replica_has_an_outdated_epoch", |name| {
+        // Newer servers tell the replica the epoch when they deny their votes.
+        play_on(&[REDIS_7_0])?;
         let stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
@@ -214,11 +215,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.cluster.start(&stage.replica);
         stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_fail:5461");
-        // Newer servers tell the replica the epoch when they deny their votes.
         std::thread::sleep(std::time::Duration::from_secs(15));
-        if stage.send(&stage.replica, "ROLE").starts_with("master") {
-            return Err("a server that does not correct the epoch");
-        }
+        assert!(stage.send(&stage.replica, "ROLE").starts_with("slave"), "the replica was elected");
         stage.finish_with_takeover()
     }),
     Scenario("slots_uncovered slots_were_left_behind", |name| {
