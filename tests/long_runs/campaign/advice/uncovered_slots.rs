@@ -1,11 +1,12 @@
 //! Scenarios in which slots have no live owner.
 
-use super::Scenario;
 use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries, without_failover};
+use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::{Stage, watch};
+use super::{Outcome, Scenario};
 use crate::campaign::bus::BusRelays;
-use crate::common::real_servers::Standalone;
+use crate::common::real_servers::{Standalone, set};
 
 pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("slots_uncovered replica_has_the_keys", |name| {
@@ -28,22 +29,19 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             name,
             in_memory().conf("cluster-replica-validity-factor 1").conf("repl-ping-replica-period 1"),
         );
+        set_saves_of_replicas(&stage, "3600 1");
         stage.break_link();
         std::thread::sleep(std::time::Duration::from_secs(65));
         stage.cluster.kill(&stage.primary);
-        stage.finish_with_takeover()
+        promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered indirect_replica_has_the_keys", |name| {
+        play_on(&[REDIS_7_0])?;
         let mut stage = Stage::new(name, in_memory());
-        let added = stage.add_indirect_replica()?;
+        let added = stage.add_indirect_replica();
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&added, "CLUSTER INFO", "cluster_state:fail");
-        // Valkey 9 elects it for a replica without slots, and then deletes its keys.
-        std::thread::sleep(std::time::Duration::from_secs(10));
-        if stage.send(&added, "DBSIZE") == "0" {
-            return Err("a server that does not elect it");
-        }
         stage.let_failed_nodes_rejoin();
         // The old replica can go on following the old primary, which is a replica itself now.
         if stage.cluster.myself(&stage.replica)[3] == stage.id(&stage.primary) {
@@ -79,12 +77,14 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
         }
         stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
-        stage.follow_all();
-        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         // `check` cannot know that the primary has saved nothing, so it names no backup.
         if super::IS_FRESH.get() {
             stage.keys = KEYS_OF_OTHER_SHARDS;
+        } else {
+            stage.decide_to_restore();
         }
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         stage.finish()
     }),
     Scenario("slots_uncovered owner_does_not_reply", |name| {
@@ -122,36 +122,38 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("slots_uncovered former_owner_has_the_keys", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
         let stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", false)?;
+        stage.unassign_slot("0");
         stage.finish()
     }),
     Scenario("slots_uncovered servers_hide_their_keys", |name| {
+        play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", true)?;
+        stage.unassign_slot("0");
         stage.read_finding();
         let listed = stage.send(&stage.primary, "KEYS *").lines().count();
         assert!(stage.send(&stage.primary, "DBSIZE").parse::<usize>().expect("a number") > listed);
         stage.finish()
     }),
     Scenario("slots_uncovered servers_hide_their_keys", |name| {
+        play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, primaries());
-        stage.unassign_slot("0", true)?;
+        stage.unassign_slot("0");
         // This exporter has not seen the former owner.
         stage.exporter = watch(stage.cluster.nodes(), "", "");
         stage.finish()
     }),
     Scenario("slots_uncovered no_node_has_keys", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
         let stage = Stage::new(name, in_memory());
-        stage.unassign_slot("1", false)?;
+        stage.unassign_slot("1");
         stage.finish()
     }),
     Scenario("slots_uncovered replica_of_a_replica_has_the_keys", |name| {
-        let stage = Stage::new(name, in_memory().conf("appendonly yes"));
         // Redis 8.6.3 hangs in an endless loop when two nodes are replicas of each other.
-        if stage.hides_keys() {
-            return Err("a server that survives such a cycle");
-        }
+        play_on(&[REDIS_7_0, VALKEY_9])?;
+        let stage = Stage::new(name, in_memory().conf("appendonly yes"));
         let (own, other) = (stage.id(&stage.primary), stage.id(&stage.replica));
         stage.cluster.kill(&stage.primary);
         stage.cluster.kill(&stage.replica);
@@ -171,13 +173,32 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("slots_uncovered silent_replica_may_have_the_keys", |name| {
         let stage = Stage::new(name, in_memory());
+        set_saves_of_replicas(&stage, "3600 1");
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
-        stage.finish_with_takeover()
+        promote_saving_replica(stage)
+    }),
+    Scenario("slots_uncovered owner_has_the_keys", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("save 3600 1"));
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        stage.change(&stage.primary, "SET {06S}late 1");
+        stage.change(&stage.primary, "SAVE");
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+
+        stage.follow_until("Start");
+        stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.follow_all();
+        assert_eq!(stage.send(&stage.primary, "GET {06S}late"), "1");
+        stage.finish()
     }),
     Scenario("slots_uncovered replica_has_an_outdated_epoch", |name| {
+        // Newer servers tell the replica the epoch when they deny their votes.
+        play_on(&[REDIS_7_0])?;
         let stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
@@ -194,11 +215,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.cluster.start(&stage.replica);
         stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_fail:5461");
-        // Newer servers tell the replica the epoch when they deny their votes.
         std::thread::sleep(std::time::Duration::from_secs(15));
-        if stage.send(&stage.replica, "ROLE").starts_with("master") {
-            return Err("a server that does not correct the epoch");
-        }
+        assert!(stage.send(&stage.replica, "ROLE").starts_with("slave"), "the replica was elected");
         stage.finish_with_takeover()
     }),
     Scenario("slots_uncovered slots_were_left_behind", |name| {
@@ -222,3 +240,19 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
 ];
+
+/// Sets `save` on all replicas, and waits until the exporter has read the settings again.
+fn set_saves_of_replicas(stage: &Stage, save_points: &str) {
+    for shard in 0..3 {
+        set(&stage.cluster, stage.cluster.replica(shard), "save", save_points);
+    }
+    std::thread::sleep(std::time::Duration::from_secs(3));
+    stage.exporter.fresh();
+}
+
+/// Only the replicas write files, so the first one must take over although it may lack writes.
+fn promote_saving_replica(mut stage: Stage) -> Outcome {
+    stage.follow_all();
+    set_saves_of_replicas(&stage, "");
+    stage.finish_with_takeover()
+}
