@@ -54,6 +54,7 @@ fn kustomizations_list_all_files_of_their_directory() {
         let found = fs::read_dir(absolute(dir)).unwrap().map(|entry| entry.unwrap().file_name());
         let mut found: BTreeSet<String> = found.map(|name| name.into_string().unwrap()).collect();
         assert!(found.remove("kustomization.yaml"));
+        found.remove("README.md");
         assert_eq!(inside, found.iter().map(String::as_str).collect(), "{dir}");
     }
 }
