@@ -116,11 +116,12 @@ defaults:
   # keys on the servers: see docs/how-it-decides.md.
   hot_keys: false
   # Once per poll.slow_interval, open an extra connection to each node, to test that new clients can connect. The exporter
-  # logs in, sends PING and closes the connection. Turn this off where new connections are limited or cost money. See
-  # docs/how-it-decides.md.
+  # logs in, sends PING and closes the connection. A late reply opens further connections, unless both this key and
+  # stall_pings are false. Turn both off where new connections are limited or cost money. See docs/how-it-decides.md.
   connection_probes: true
   # Send PING to each node with clients between the polls, up to about four times a second, to measure stalls. The PINGs use the
-  # connection of the polls. They are always off on ElastiCache Serverless, which charges for each request.
+  # connection of the polls, and up to three further connections while a reply is late. They are always off on ElastiCache
+  # Serverless, which charges for each request.
   stall_pings: true
   # Look up the name of the pod or host of each node in DNS, to show it next to the address. A node that announces a host name
   # needs no lookup.
