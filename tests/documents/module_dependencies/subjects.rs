@@ -126,6 +126,29 @@ fn no_tracker_gets_the_summary() {
     );
 }
 
+/// The files that may read the run id of a server. All but the first run before the trackers, or without them.
+const RUN_ID_READERS: &[&str] = &[
+    // Decides for all trackers and checks whether two replies are from the same process.
+    "src/trackers/counters/process.rs",
+    // These provide the field.
+    "src/cluster/model/info.rs",
+    "src/cluster/model/node_snapshot/values.rs",
+    // Tells apart two servers that reply with the same node id in one poll.
+    "src/cluster/model/cluster_view/build.rs",
+    // These keep the reply to a rare command only while the process is the same.
+    "src/cluster/parse.rs",
+    "src/polling/schedule/node_tables.rs",
+    // A wait after a restart must not accept the old process.
+    "src/analysis/maintenance/restart_plan.rs",
+    "src/daemon/run/maintenance.rs",
+    "src/diagnosis/operations/restarts.rs",
+    // An operation must begin and end with the same processes.
+    "src/diagnosis/operations/server_state.rs",
+    // A file of `repair save` has counters, which are compared only within one process.
+    "src/diagnosis/operations/origin/counters.rs",
+    "src/diagnosis/operations/origin/losses.rs",
+];
+
 #[test]
 fn only_the_documented_files_read_run_ids() {
     let reads = |file: &SourceFile| {
@@ -134,9 +157,7 @@ fn only_the_documented_files_read_run_ids() {
             && file.texts.iter().any(|(_, text)| text == "\"run_id\"");
         names_field || file.code.contains(".run_id()") || file.code.contains(".shared_run_id()")
     };
-    let (_, section) = ARCHITECTURE.split_once("## Counters\n").unwrap();
-    let words = section.split("\n## ").next().unwrap().split('`');
-    let documented = words.filter(|word| word.ends_with(".rs")).map(str::to_owned);
+    let documented = RUN_ID_READERS.iter().copied().map(str::to_owned);
     assert_eq!(BTreeSet::from_iter(list_files("src/", reads)), documented.collect());
 }
 
