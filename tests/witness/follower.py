@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Do the printed steps repair a cluster, and do they never harm it? See docs/development/witness.md."""
+"""Do the printed steps repair a cluster, and do they never harm it? See tests/witness/README.md."""
 
 import argparse
 import concurrent.futures

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Is the exporter silent during a healthy day of a real cluster? See docs/development/witness.md."""
+"""Is the exporter silent during a healthy day of a real cluster? See tests/witness/README.md."""
 
 import argparse
 import contextlib

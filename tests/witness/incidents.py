@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Do the record of an incident and the unserved time agree with what a client saw? See docs/development/witness.md."""
+"""Do the record of an incident and the unserved time agree with what a client saw? See tests/witness/README.md."""
 
 import argparse
 import concurrent.futures

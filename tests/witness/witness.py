@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Does the exporter speak up when an application suffers, and only then? See docs/development/witness.md."""
+"""Does the exporter speak up when an application suffers, and only then? See tests/witness/README.md."""
 
 import argparse
 import concurrent.futures
