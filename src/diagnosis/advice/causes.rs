@@ -270,7 +270,9 @@ impl<'a> Causes<'a> {
         for effect in effects {
             let code = self.find_root_cause(effect).check_result.check.code;
             let cause = causes.iter_mut().find(|cause| cause.check_result.check.code == code);
-            cause.into_iter().for_each(|cause| cause.consequences.push(effect.check_result));
+            if let Some(cause) = cause {
+                cause.consequences.push(effect.check_result);
+            }
         }
         causes
     }

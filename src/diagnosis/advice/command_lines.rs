@@ -72,8 +72,8 @@ impl CommandWriter<'_> {
         let (line, comment) = template.split_once(COMMENT).unwrap_or((template, ""));
         let comment = placeholders::fill_in_text(comment, self.roles, self.view).replace('`', "");
         let words = self.remove_options_without_node(line);
-        let (limit, call) =
-            words.split_at(if words.first() == Some(&"timeout") { 2.min(words.len()) } else { 0 });
+        let limit_words = if words.first() == Some(&"timeout") { 2.min(words.len()) } else { 0 };
+        let (limit, call) = words.split_at(limit_words);
         let limit = if self.reader == Reader::Program { limit } else { &[] };
         let mut commands = Vec::new();
         for index in 0..placeholders::count_repetitions(&words, self.roles, self.view) {
@@ -81,8 +81,8 @@ impl CommandWriter<'_> {
             let mut repair = None;
             let (call, sends) = match call {
                 [EXPORTER, arguments @ ..] if is_repair => {
-                    let line;
-                    (line, repair) = self.write_repair(arguments, index);
+                    let (line, parsed) = self.write_repair(arguments, index);
+                    repair = parsed;
                     let sends = Vec::from_iter(self.sends.unwrap_or(CHANGES_CLUSTER).split(' '));
                     (line, Some(self.fill_in(&sends, index)))
                 }
@@ -122,8 +122,8 @@ impl CommandWriter<'_> {
         }
         for (command, calls) in batches.iter_mut().filter(|(_, calls)| calls.len() > 1) {
             let Some(call) = Repair::join(calls) else { continue };
-            (command.shell.line, command.call) =
-                (self.complete_repair(call.to_command_line(), true), Some(call));
+            command.shell.line = self.complete_repair(call.to_command_line(), true);
+            command.call = Some(call);
         }
         batches.into_iter().map(|(command, _)| command).collect()
     }
@@ -218,9 +218,14 @@ impl CommandWriter<'_> {
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
         // Only the Service leads to a pod that is not in the cluster.
-        words.extend(arguments.contains(&role::POD).then(|| self.write_lasting_seeds()));
+        if arguments.contains(&role::POD) {
+            words.push(self.write_lasting_seeds());
+        }
+
         let needs_cluster = arguments.get(1) != Some(&"cut-aof");
-        words.extend((needs_cluster && !has_entry).then(|| format!("--seed {}", self.write_seed())));
+        if needs_cluster && !has_entry {
+            words.push(format!("--seed {}", self.write_seed()));
+        }
         (join(words), needs_cluster)
     }
 
@@ -234,12 +239,15 @@ impl CommandWriter<'_> {
     /// The flags with which `repair` finds the cluster after any of its nodes have got new addresses.
     fn write_lasting_seeds(&self) -> String {
         let view = self.view;
+        if view.operator.configuration.is_some() {
+            return String::new();
+        }
+
         let replying = view.members.iter().filter(|member| member.is_up());
         let service = replying.clone().find_map(|member| {
             Some(Target::Tcp(Address::new(view.pod_of(member)?.service, member.current_address()?.port)))
         });
         let seeds = match view.operator.named_seed.clone().or(service) {
-            _ if view.operator.configuration.is_some() => Vec::new(),
             Some(name) => vec![name],
             None => replying.filter_map(Member::replies_at).take(MAX_SEEDS).cloned().collect(),
         };
@@ -259,9 +267,10 @@ impl CommandWriter<'_> {
             None => Vec::from_iter(self.known.find_node(role, index, self.roles, self.view)),
         };
         for member in members {
-            let name = match awaited.is_some() && !member.is_up() {
-                true => format!("{:.8}", member.id.to_string()),
-                false => self.write_node(member),
+            let name = if awaited.is_some() && !member.is_up() {
+                format!("{:.8}", member.id.to_string())
+            } else {
+                self.write_node(member)
             };
             nodes.push((name, member.is_up()));
         }
@@ -273,13 +282,12 @@ impl CommandWriter<'_> {
 
     /// A node by its address; by its id if it has none, or if another server has it.
     fn write_node(&self, member: &Member) -> String {
-        match member
-            .replies_at()
-            .filter(|_| member.is_up() || (member.owns_label && member.has_its_address()))
+        if let Some(target) = member.replies_at()
+            && (member.is_up() || (member.owns_label && member.has_its_address()))
         {
-            Some(target) => self.write_address(target),
-            None => member.id.to_string(),
+            return self.write_address(target);
         }
+        member.id.to_string()
     }
 
     fn write_address(&self, target: &Target) -> String {

@@ -67,7 +67,7 @@ pub(super) fn fill_in_text(template: &str, finding: &Finding, view: &ClusterView
     fill_in_short_text(template, finding, view, usize::MAX)
 }
 
-/// The same with at most so many nodes for each role.
+/// Fills in a text like [`fill_in_text`], but names at most `limit` nodes for each role.
 pub(super) fn fill_in_short_text(
     template: &str,
     finding: &Finding,
@@ -176,7 +176,9 @@ pub(super) fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Opti
 /// What a placeholder stands for; empty if the word is none, or the value is not known.
 pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> Vec<String> {
     for (name, placeholder) in &finding.placeholders {
-        if let (true, Placeholder::Words(words)) = (*name == word, placeholder) {
+        if *name == word
+            && let Placeholder::Words(words) = placeholder
+        {
             return words.clone();
         }
     }

@@ -47,11 +47,13 @@ pub(super) fn change_manifest(steps: &mut Vec<MarkedStep>, operation: usize) {
 /// The step that keeps Kubernetes from starting the servers of a role. A person decides whether to run its commands.
 pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, reader: Reader) -> Step {
     let mut commands = Vec::new();
-    for node in placeholders::find_nodes(role, finding, view) {
-        let Some(pod) = view.pod_of(node).filter(|_| reader == Reader::Person) else { continue };
-        let (name, namespace) = (quote_for_shell(pod.name), quote_for_shell(pod.namespace));
-        let line = format!("kubectl set image pod {name} --namespace {namespace} {NO_IMAGE}");
-        commands.push(ShellCommand { line, comment: String::new() });
+    if reader == Reader::Person {
+        for node in placeholders::find_nodes(role, finding, view) {
+            let Some(pod) = view.pod_of(node) else { continue };
+            let (name, namespace) = (quote_for_shell(pod.name), quote_for_shell(pod.namespace));
+            let line = format!("kubectl set image pod {name} --namespace {namespace} {NO_IMAGE}");
+            commands.push(ShellCommand { line, comment: String::new() });
+        }
     }
     Step {
         text: format!("Keep {} {KEEP_POD_STOPPED}", placeholders::fill_in_text(role, finding, view)),

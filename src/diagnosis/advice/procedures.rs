@@ -106,7 +106,7 @@ impl Procedure {
             _ => return StepEffect::default(),
         };
         let read_word = |position| shlex::split(call.words(position).first()?)?.pop();
-        let setting = (kind == EffectKind::Setting).then(|| read_word(0).zip(read_word(1))).flatten();
+        let setting = if kind == EffectKind::Setting { read_word(0).zip(read_word(1)) } else { None };
         StepEffect { kind, nodes, holders, setting, files: Vec::new() }
     }
 
@@ -152,7 +152,9 @@ impl Progress {
             HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role(role::HOLDING)),
             ALLOW_SYNCS => {
                 for id in roles.nodes_with_role(role::RESCUED) {
-                    self.files.extend((!self.files.contains(id)).then_some(id));
+                    if !self.files.contains(id) {
+                        self.files.push(*id);
+                    }
                 }
             }
             REPAIR_DISK => {
@@ -162,7 +164,8 @@ impl Progress {
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
             GIVE_UP => self.given_up.extend(ids),
             RESTORE_KEYS if !roles.nodes_with_role(role::TARGET).is_empty() => {
-                (self.files, self.copied) = Default::default();
+                self.files.clear();
+                self.copied.clear();
             }
             _ => {}
         }

@@ -47,7 +47,8 @@ fn find_way_without_config(original: &MarkedStep, sent: &str) -> Option<MarkedSt
 /// Adds a replacement to a list, or only its commands if the list has a step with the same text.
 pub(super) fn add_once(steps: &mut Vec<MarkedStep>, new: MarkedStep) {
     let Some(known) = steps.iter_mut().find(|known| known.step.text == new.step.text) else {
-        return steps.push(new);
+        steps.push(new);
+        return;
     };
     for command in new.step.commands {
         if !known.step.commands.contains(&command) {

@@ -32,11 +32,15 @@ pub fn write_runbook(check: &Check) -> String {
     // The first line introduces the templates.
     let (_, templates) = check.step_templates().trim_start().split_once('\n').unwrap_or_default();
     for (index, section) in templates.split("\n### ").enumerate() {
-        let (situation, text) = section.split_once('\n').filter(|_| index > 0).unwrap_or(("", section));
-        if index > 0 {
+        let has_heading = index > 0;
+        let (situation, text) = match section.split_once('\n') {
+            Some(parts) if has_heading => parts,
+            _ => ("", section),
+        };
+        if has_heading {
             page += &format!("### {situation}\n\n");
         }
-        page += &write_description(text, index > 0);
+        page += &write_description(text, has_heading);
         let steps = find_section(templates, situation).steps;
         let list: Option<String> =
             steps.iter().zip(1..).map(|(step, number)| write_step(step, number)).collect();

@@ -44,9 +44,9 @@ pub(super) struct StepList<'a> {
     progress: Progress,
     /// Position in the runbook of the step that is being added.
     operation: usize,
-    /// That of the first step which can do harm.
+    /// Position in the runbook of the first step that can do harm.
     pub(super) first_dangerous: Option<usize>,
-    /// That of the last step at which a copy was saved.
+    /// Position in the runbook of the last step that has saved a copy.
     last_saving: Option<usize>,
     /// Whether settings that the list changes only for a while must stay as they are.
     skips_settings: bool,
@@ -83,8 +83,9 @@ impl<'a> StepList<'a> {
             self.operation = position;
             let first = self.steps.len();
             self.add(template, self.finding, "");
-            if let Some(server) =
-                template.keeps_stopped.filter(|_| self.steps.len() > first && self.view.has_pods())
+            if let Some(server) = template.keeps_stopped
+                && self.steps.len() > first
+                && self.view.has_pods()
             {
                 let step = pods::keep_stopped(server, self.finding, self.view, self.reader);
                 self.steps.insert(first, MarkedStep::new(step, position));
@@ -92,7 +93,8 @@ impl<'a> StepList<'a> {
         }
     }
 
-    /// Removes the steps, and returns the nodes that they wait for and that own no slots afterwards. A provider replaces these itself.
+    /// Empties the list, and returns the missing nodes that its steps waited for and that own no slots after those steps.
+    /// Returns no nodes on a managed service, whose provider replaces them.
     pub(super) fn start_again_without_missing_nodes(&mut self) -> Vec<&'a Member> {
         let (view, promoted) = (self.view, &self.progress.promoted);
         let mut missing = Vec::from_iter(self.progress.returned.iter().filter_map(|id| view.member(*id)));
@@ -101,11 +103,12 @@ impl<'a> StepList<'a> {
             .retain(|node| !node.owns_slots() || view.followers(node.id).any(|it| promoted.contains(&it.id)));
         missing.sort_by_key(|node| &node.label);
         self.progress.returned.retain(|id| missing.iter().all(|node| node.id != *id));
-        (self.steps, self.has_ended) = (Vec::new(), false);
+        self.steps.clear();
+        self.has_ended = false;
         missing
     }
 
-    /// Adds a step, or those of the procedure that it calls. `reason` are the sentences that the caller of its own procedure adds.
+    /// Adds a step, or the steps of the procedure that it calls. `reason` replaces the word `REASON` in the template.
     fn add(&mut self, template: &StepTemplate<'static>, roles: &Finding, reason: &str) {
         let is_skipped = (self.skips_settings && template.calls(CHANGE_SETTING))
             || (template.is_for_pods && !self.view.has_pods());
@@ -118,7 +121,11 @@ impl<'a> StepList<'a> {
         if template.takes_reason {
             text = format!("{text} {reason}").trim().to_owned();
         }
-        let Some(call) = &template.call else { return self.add_single(template, text, roles) };
+        let Some(call) = &template.call else {
+            self.add_single(template, text, roles);
+            return;
+        };
+
         let endangered = self.find_endangered(template, roles);
         if !endangered.is_empty() {
             self.first_dangerous.get_or_insert(self.operation);
@@ -126,7 +133,9 @@ impl<'a> StepList<'a> {
         self.save_first(template, &endangered);
         let first = self.steps.len();
         self.call(call.name, &call.arguments, roles, &text);
-        self.steps[first..].iter_mut().for_each(|step| step.outlasts_finding |= template.outlasts_finding);
+        for step in &mut self.steps[first..] {
+            step.outlasts_finding |= template.outlasts_finding;
+        }
         if let Some(step) = self.steps.get_mut(first) {
             step.endangered.extend(endangered.iter().map(|node| node.id));
         }
@@ -141,21 +150,25 @@ impl<'a> StepList<'a> {
         let effect = procedure.find_effect(&call, &roles);
         let nodes = Vec::from_iter(call.nodes(0).iter().map(|node| node.id));
         for template in procedure.steps() {
-            let (first, mut effect, mut reason) = (self.steps.len(), effect.clone(), reason.to_owned());
-            // These procedures divide their nodes among their steps.
+            let mut effect = effect.clone();
+            let mut stakes = None;
+            // Each step of a release or a restore concerns only the nodes that its text names.
             if matches!(effect.kind, EffectKind::Release | EffectKind::Restore) {
                 let named = placeholders::find_named_nodes(template.text, &roles, self.view);
                 effect.nodes.retain(|id| named.iter().any(|node| node.id == *id));
-                let filed = named.iter().filter(|node| self.progress.files.contains(&node.id));
                 if effect.kind == EffectKind::Restore {
+                    let filed = named.iter().filter(|node| self.progress.files.contains(&node.id));
                     effect.files = filed.map(|node| placeholders::name_file(node, self.view)).collect();
                 }
                 if template.is_choice && !effect.nodes.is_empty() {
-                    reason = describe_stakes(&named, self.finding, self.view).unwrap_or(reason);
+                    stakes = describe_stakes(&named, self.finding, self.view);
                 }
             }
-            self.add(template, &roles, &reason);
-            self.steps[first..].iter_mut().for_each(|step| mark_step(step, procedure.name, &effect));
+            let first = self.steps.len();
+            self.add(template, &roles, stakes.as_deref().unwrap_or(reason));
+            for step in &mut self.steps[first..] {
+                mark_step(step, procedure.name, &effect);
+            }
         }
         if !self.has_ended {
             self.progress.record(name, &nodes, &roles);
@@ -197,28 +210,26 @@ impl<'a> StepList<'a> {
         let calls = Vec::from_iter(commands.iter().filter_map(|command| command.call.clone()));
         let replaced = replacements::replace_refused(&marked, commands, self.view);
         if !replaced.steps.is_empty() || (had_commands && replaced.commands.is_empty()) {
-            return replaced.steps.into_iter().for_each(|step| replacements::add_once(&mut self.steps, step));
+            for step in replaced.steps {
+                replacements::add_once(&mut self.steps, step);
+            }
+            return;
         }
-        (marked.step.commands, marked.calls) = (replaced.commands, calls);
+        marked.step.commands = replaced.commands;
+        marked.calls = calls;
         if template.is_choice && self.reader == Reader::Program {
             marked.step.commands.retain(|command| command.line.is_empty());
         }
-        if template.reconnects_nodes && std::mem::take(&mut self.needs_split_brain_warning) {
-            let warning = Step { text: SAVE_LOSER_FIRST.to_owned(), commands: Vec::new() };
-            self.steps.push(MarkedStep::new(warning, self.operation));
-        }
-        if template.needs_quorum && self.may_need_quorum_warning && !self.progress.has_quorum(self.view) {
-            let warning = Step { text: QUORUM_FIRST.to_owned(), commands: Vec::new() };
-            self.steps.push(MarkedStep::new(warning, self.operation));
-            self.may_need_quorum_warning = false;
-        }
+        self.add_warnings(template);
         if template.moves_slots {
             self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
         }
         self.save_first(template, &endangered);
         marked.must_succeed = template.must_succeed;
         marked.action = template.action.map(|name| self.prepare_action(name, template, roles));
-        if let Some(action) = marked.action.as_ref().filter(|_| template.reconnects_nodes) {
+        if template.reconnects_nodes
+            && let Some(action) = &marked.action
+        {
             let nodes =
                 action.nodes.iter().filter_map(|label| Some(self.view.member_by_label(label)?.id)).collect();
             marked.effect = StepEffect { kind: EffectKind::Reconnect, nodes, ..StepEffect::default() };
@@ -228,6 +239,21 @@ impl<'a> StepList<'a> {
         }
         self.has_ended = template.ends_list;
         self.steps.push(marked);
+    }
+
+    /// Adds the warnings that another runbook must be followed before this step. A list has each warning at most once.
+    fn add_warnings(&mut self, template: &StepTemplate<'_>) {
+        if template.reconnects_nodes && self.needs_split_brain_warning {
+            let warning = Step { text: SAVE_LOSER_FIRST.to_owned(), commands: Vec::new() };
+            self.steps.push(MarkedStep::new(warning, self.operation));
+            self.needs_split_brain_warning = false;
+        }
+
+        if template.needs_quorum && self.may_need_quorum_warning && !self.progress.has_quorum(self.view) {
+            let warning = Step { text: QUORUM_FIRST.to_owned(), commands: Vec::new() };
+            self.steps.push(MarkedStep::new(warning, self.operation));
+            self.may_need_quorum_warning = false;
+        }
     }
 
     /// The commands of a step, followed by its host. `None` if the step has commands, and none of them is needed.
@@ -324,18 +350,20 @@ impl<'a> StepList<'a> {
 
     /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down.
     fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
-        let (view, progress) = (self.view, &self.progress);
-        let is_returning = template.action.map(ActionEffect::from_name) == Some(ActionEffect::BringsBack);
-        let primaries = progress.find_next_primaries(node, view);
-        let is_harmless = |primary: &&Member| {
+        if template.action.map(ActionEffect::from_name) != Some(ActionEffect::BringsBack) {
+            return false;
+        }
+        if self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id) {
+            return false;
+        }
+
+        self.progress.find_next_primaries(node, self.view).iter().all(|primary| {
             let stays_down = matches!(template.endangers, Endangered::Nodes(_))
                 && !node.owns_slots()
-                && !progress.is_running(primary, view)
-                && view.find_presence(primary) == Presence::Stopped;
-            progress.holding.contains(&primary.id) || stays_down
-        };
-        let has_missed_deletion = self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id);
-        is_returning && !has_missed_deletion && primaries.iter().all(is_harmless)
+                && !self.progress.is_running(primary, self.view)
+                && self.view.find_presence(primary) == Presence::Stopped;
+            self.progress.holding.contains(&primary.id) || stays_down
+        })
     }
 
     /// Ends the list with the decision whether to restore its copies, unless the runbook has that decision.

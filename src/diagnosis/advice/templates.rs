@@ -119,13 +119,16 @@ impl<'a> StepTemplate<'a> {
             step.text = before;
         }
         if let Some((before, host)) = step.text.strip_suffix(")*").and_then(|text| text.rsplit_once(" *(")) {
-            (step.text, step.host) = (before, Some(host));
+            step.text = before;
+            step.host = Some(host);
         }
         if let Some((call, reason)) = CallTemplate::parse(step.text) {
-            (step.call, step.text) = (Some(call), reason);
+            step.call = Some(call);
+            step.text = reason;
         }
         if let Some(before) = step.text.strip_suffix("REASON") {
-            (step.text, step.takes_reason) = (before.trim_end(), true);
+            step.text = before.trim_end();
+            step.takes_reason = true;
         }
         step
     }
@@ -134,12 +137,16 @@ impl<'a> StepTemplate<'a> {
 /// Returns the steps for a situation; those before the first heading if the name is empty.
 pub(super) fn find_section<'a>(templates: &'a str, situation: &str) -> Section<'a> {
     let lines = Vec::from_iter(section_lines(templates, situation));
+    if lines.is_empty() {
+        return Section { steps: Vec::new(), last_resort: None };
+    }
+
     let end = lines.iter().position(|line| line.starts_with(LAST_RESORT)).unwrap_or(lines.len());
     let (steps, last_resort) = lines.split_at(end);
     let paragraph = Vec::from_iter(last_resort.iter().copied().take_while(|line| !line.is_empty())).join(" ");
     let condition = paragraph.strip_prefix(LAST_RESORT).map(str::to_owned);
     let closing = section_lines(templates, "").skip_while(|line| !line.starts_with(AT_THE_END));
-    let closing = Vec::from_iter(closing.filter(|_| !lines.is_empty()));
+    let closing = Vec::from_iter(closing);
     let parse_list = |lines: &[&'a str]| parse_steps(lines.iter().chain(&closing).copied());
     Section {
         steps: parse_list(steps),

@@ -16,8 +16,12 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
             away.push(node);
             continue;
         }
-        emptied.extend((node.keys() == Some(0) || call.has_role(node, role::LOST_KEYS)).then_some(node));
-        running.extend((node.keys() != Some(0)).then_some(node));
+        if node.keys() == Some(0) || call.has_role(node, role::LOST_KEYS) {
+            emptied.push(node);
+        }
+        if node.keys() != Some(0) {
+            running.push(node);
+        }
     }
     let (hiding, running): (Vec<_>, Vec<_>) =
         running.into_iter().partition(|node| may_hide_keys(node, call.view));

@@ -32,8 +32,9 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let owners =
         owners.filter(|owner| view.followers(owner.id).all(|it| !call.progress.promoted.contains(&it.id)));
     let copying = owners.flat_map(|owner| view.followers(owner.id));
-    let copying =
-        copying.filter(|it| it.keys() > Some(0) && !it.has_aof() && !call.progress.saved.contains(&it.id));
+    let copying = copying.filter(|it| {
+        it.keys().is_some_and(|keys| keys > 0) && !it.has_aof() && !call.progress.saved.contains(&it.id)
+    });
     let arguments = sets.iter().map(|((namespace, name), Range { start, end })| {
         let (name, namespace) = (quote_for_shell(name), quote_for_shell(namespace));
         format!("{name} --namespace {namespace} --current-replicas {start} --replicas {end}")
@@ -53,7 +54,8 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
     let is_missing = |node: &Member| {
         view.find_presence(node) == Presence::Silent && find_successor_in_pod(view, node).is_none()
     };
-    let (mut sets, mut unnamed) = (BTreeMap::<StatefulSet<'_>, Vec<_>>::new(), Vec::new());
+    let mut sets = BTreeMap::<StatefulSet<'_>, Vec<_>>::new();
+    let mut unnamed = Vec::new();
     for node in &view.members {
         match view.pod_of(node).and_then(|pod| Some((pod.namespace, pod.split_name()?))) {
             Some((namespace, (name, number))) => {
@@ -103,7 +105,9 @@ pub(super) fn attach(call: &Call<'_>) -> Finding {
             let added = primaries.iter().filter(|other| other.id == primary.id).count();
             added + view.followers(primary.id).filter(|replica| replica.is_up()).count()
         });
-        if let Some(primary) = primary.filter(|_| !pods.contains(&pod)) {
+        if let Some(primary) = primary
+            && !pods.contains(&pod)
+        {
             primaries.push(primary);
             pods.push(pod);
         }

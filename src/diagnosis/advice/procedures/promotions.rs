@@ -21,14 +21,15 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
         let primary = call.nodes(1).first().copied().or(owner).or_else(|| view.primary_of(replica));
         let mut request =
             Request { min_keys: replica.count_shard_keys().filter(|keys| *keys == 0), ..stated };
-        match primary.filter(|primary| primary.owns_slots()) {
-            _ if stated.is_gone => {
-                request.skips_election =
-                    !can_elect(view, replica) || call.has_role(replica, role::UNELECTABLE);
+        if stated.is_gone {
+            request.skips_election = !can_elect(view, replica) || call.has_role(replica, role::UNELECTABLE);
+        } else if let Some(primary) = primary
+            && primary.owns_slots()
+        {
+            let is_handover = primary.is_up() && !stated.skips_election;
+            if !is_handover {
+                request.is_blocked = primary.is_up() || primary.is_busy();
             }
-            Some(primary) if primary.is_up() && !stated.skips_election => {}
-            Some(primary) => request.is_blocked = primary.is_up() || primary.is_busy(),
-            None => {}
         }
         options.push(request.to_flags().join(" "));
         primaries.extend(primary);
@@ -74,16 +75,16 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
     let (mut replicas, mut waiting, mut lone) = (Vec::new(), Vec::new(), Vec::new());
     for primary in call.nodes(0) {
         // A server that refuses the login has no dead host.
-        let best =
-            find_best_replica(primary, view).filter(|_| find_liveness(view, primary) != Liveness::Unreadable);
-        match best.filter(|replica| {
-            replica.count_shard_keys() > Some(0) && view.find_presence(replica) == Connected
-        }) {
-            Some(replica) => replicas.push(replica),
-            None if view.followers(primary.id).all(|replica| replica.count_shard_keys() == Some(0)) => {
-                lone.push(primary);
-            }
-            None => waiting.push(primary),
+        if let Some(replica) = find_best_replica(primary, view)
+            && find_liveness(view, primary) != Liveness::Unreadable
+            && replica.count_shard_keys().is_some_and(|keys| keys > 0)
+            && view.find_presence(replica) == Connected
+        {
+            replicas.push(replica);
+        } else if view.followers(primary.id).all(|replica| replica.count_shard_keys() == Some(0)) {
+            lone.push(primary);
+        } else {
+            waiting.push(primary);
         }
     }
 
@@ -122,27 +123,42 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     let live =
         view.members.iter().filter(|it| it.is_up() && it.is_primary() && view.find_presence(it) == Connected);
     let heir = live.min_by_key(|node| (node.slots.is_empty(), node.slots.len()));
-    let [mut abandoned, mut away, mut chosen, mut lost, mut uncertain] = [const { Vec::new() }; 5];
+    let mut abandoned = Vec::new();
+    let mut chosen = Vec::new();
+    let mut lost = Vec::new();
+    let mut uncertain = Vec::new();
     // The node tables of some nodes may not show a promotion yet.
     for gone in call.nodes(0).into_iter().filter(|gone| gone.owns_slots()) {
-        let (best, promotions) = (find_best_replica(gone, view), chosen.len());
+        let best = find_best_replica(gone, view);
+        let chosen_before = chosen.len();
+
         if !call.progress.returned.contains(&gone.id) {
-            abandoned.extend((gone.owns_label && gone.has_its_address()).then_some(gone));
-            let missing = view.followers(gone.id).filter(|it| !it.is_up() && it.has_its_address());
-            let missing = missing.filter(|_| best.is_none_or(|best| best.count_shard_keys() == Some(0)));
-            let (dead, missing): (Vec<_>, Vec<_>) =
-                missing.partition(|replica| is_in_dead_place(call, replica));
-            abandoned.extend(dead);
-            away.extend(missing.iter().copied().chain(best));
-            chosen.extend(missing.into_iter().chain(best));
+            if gone.owns_label && gone.has_its_address() {
+                abandoned.push(gone);
+            }
+            if best.is_none_or(|best| best.count_shard_keys() == Some(0)) {
+                let missing = view.followers(gone.id).filter(|it| !it.is_up() && it.has_its_address());
+                let (dead, awaited): (Vec<_>, Vec<_>) =
+                    missing.partition(|replica| is_in_dead_place(call, replica));
+                abandoned.extend(dead);
+                chosen.extend(awaited);
+            }
+            chosen.extend(best);
         }
-        let role = if chosen.len() > promotions { &mut uncertain } else { &mut lost };
-        role.extend((best.is_none() && heir.is_some()).then_some(gone));
+
+        if best.is_none() && heir.is_some() {
+            let awaits_replica = chosen.len() > chosen_before;
+            if awaits_replica {
+                uncertain.push(gone);
+            } else {
+                lost.push(gone);
+            }
+        }
     }
     let list_slots = |owners: &[&Member]| owners.iter().map(|gone| gone.slots.to_argument()).collect();
     name_promotions(call, &chosen, GONE)
         .with_nodes(role::ABANDONED, abandoned)
-        .with_nodes("AWAY", away)
+        .with_nodes("AWAY", chosen)
         .with_nodes("HEIR", heir)
         .with_words("SLOTS", list_slots(&lost))
         .with_nodes(role::GONE, lost)

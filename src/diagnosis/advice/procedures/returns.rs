@@ -34,7 +34,9 @@ pub(super) fn start_primary(call: &Call<'_>) -> Finding {
 }
 
 pub(super) fn bring_back(call: &Call<'_>) -> Finding {
-    let [mut stopped, silent, mut cut_off] = [Stopped, Silent, CutOff].map(|it| call.nodes_that_are(&[it]));
+    let mut stopped = call.nodes_that_are(&[Stopped]);
+    let silent = call.nodes_that_are(&[Silent]);
+    let mut cut_off = call.nodes_that_are(&[CutOff]);
     stopped.retain(|node| node.has_its_address());
     cut_off.retain(|node| !call.progress.returned.contains(&node.id));
     Finding::default()
@@ -96,13 +98,13 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         (_, []) => "UNRESPONSIVE",
         _ => "REPLACEABLE",
     };
-    let roles = match call.words(3) {
+    let mut roles = match call.words(3) {
         checks if checks.is_empty() => roles.with_nodes("APART", []),
         checks => roles.with_words("APART", checks),
     };
-    let roles = [role::SILENT, "UNRESPONSIVE", "REPLACEABLE"]
-        .into_iter()
-        .fold(roles, |it, role| it.with_nodes(role, []));
+    for role in [role::SILENT, "UNRESPONSIVE", "REPLACEABLE"] {
+        roles = roles.with_nodes(role, []);
+    }
     let [silent, stopped] = [Silent, Stopped]
         .map(|it| call.nodes_that_are(&[it]).into_iter().filter(|node| !pods::can_replace(call, node)));
     let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
@@ -134,8 +136,12 @@ pub(super) fn keep_last_copy(call: &Call<'_>) -> Finding {
 
 /// Each node with each primary that it may copy, and that can hold back the sync.
 fn pair_with_primaries<'a>(call: &Call<'a>, nodes: Vec<&'a Member>) -> (Vec<&'a Member>, Vec<&'a Member>) {
+    if call.view.facts.refuses("CONFIG SET") {
+        return (Vec::new(), Vec::new());
+    }
+
     let mut pairs = Vec::new();
-    for node in nodes.into_iter().filter(|_| !call.view.facts.refuses("CONFIG SET")) {
+    for node in nodes {
         pairs.extend(call.find_running_primaries(node).into_iter().map(|primary| (node, primary)));
     }
     pairs.into_iter().unzip()
@@ -144,17 +150,20 @@ fn pair_with_primaries<'a>(call: &Call<'a>, nodes: Vec<&'a Member>) -> (Vec<&'a 
 /// The shard of each node gets one new replica. If its shard is not known, the primary with the fewest replicas gets it.
 pub(super) fn replace(call: &Call<'_>) -> Finding {
     let view = call.view;
+    let gone = call.nodes(0);
     let mut primaries = Vec::new();
-    for node in call.nodes(0) {
+    for &node in &gone {
         let running = call.find_running_primaries(node).into_iter();
         primaries
             .extend(running.min_by_key(|it| view.followers(it.id).filter(|replica| replica.is_up()).count()));
     }
-    let holding = call.progress.holding.iter().filter_map(|id| view.member(*id));
-    call.name_nodes(role::GONE)
-        .with_nodes(role::HOLDING, holding.filter(|_| !call.nodes(0).is_empty()))
-        .with_nodes(
-            role::PRIMARY,
-            primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id),
-        )
+    let mut holding = Vec::new();
+    if !gone.is_empty() {
+        holding.extend(call.progress.holding.iter().filter_map(|id| view.member(*id)));
+    }
+
+    call.name_nodes(role::GONE).with_nodes(role::HOLDING, holding).with_nodes(
+        role::PRIMARY,
+        primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id),
+    )
 }

@@ -22,13 +22,23 @@ pub(super) fn change_setting(call: &Call<'_>) -> Finding {
     if is_common {
         values.truncate(1);
     }
-    let having = |has_role: bool| nodes.iter().copied().filter(move |_| has_role);
+    let mut changed = Vec::new();
+    let mut several = Vec::new();
+    let mut entry = None;
+    if is_everywhere {
+        entry = nodes.first().copied();
+    } else if is_common {
+        several = nodes;
+    } else {
+        changed = nodes;
+    }
+
     Finding::default()
         .with_words("SETTING", call.words(0))
         .with_words("VALUE", values)
-        .with_nodes("CHANGED", having(!is_common))
-        .with_nodes("SEVERAL", having(is_common && !is_everywhere))
-        .with_nodes("ENTRY", having(is_everywhere).take(1))
+        .with_nodes("CHANGED", changed)
+        .with_nodes("SEVERAL", several)
+        .with_nodes("ENTRY", entry)
 }
 
 /// The argument can also be a server that is in no cluster.

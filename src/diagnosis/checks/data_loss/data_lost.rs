@@ -193,9 +193,10 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
             (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
             (None, NeverSeen) => true,
         };
-        match may_have_them {
-            true => copies.push(member),
-            false => emptied.push(member),
+        if may_have_them {
+            copies.push(member);
+        } else {
+            emptied.push(member);
         }
     }
     let advice = match copies.first() {
@@ -268,6 +269,7 @@ fn describe_copies(copies: &[&Member]) -> EvidenceValue {
 fn describe_emptied(context: &Context<'_>, owner: &Member, lost: &DataLoss) -> EvidenceValue {
     EvidenceValue::map(context.view.followers(owner.id).filter_map(|replica| {
         let Seen { value: loss, .. } = last_key_loss(context, replica.id) else { return None };
-        (Some(loss.seen_at) > lost.held_until).then(|| (replica, loss.describe(context.view.polled_at)))
+        let is_later = lost.held_until.is_none_or(|held_until| loss.seen_at > held_until);
+        is_later.then(|| (replica, loss.describe(context.view.polled_at)))
     }))
 }

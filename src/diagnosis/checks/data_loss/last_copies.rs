@@ -56,7 +56,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
         }
     }
-    // All are in one list, which is sorted by label.
+    // The members are in one list that is sorted by label, so their addresses in memory have the same order.
     let position = |node: &&Member| std::ptr::from_ref(*node);
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
@@ -70,7 +70,9 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let (cache, emptied) = (&context.cache, finding.nodes_with_role(role::LOST_KEYS));
     for &node in &nodes {
         let mut roles = cache.copy_roles.get_or_init(node.id, || list_roles(context, node));
-        roles.extend(emptied.contains(&node.id).then_some(role::LOST_KEYS));
+        if emptied.contains(&node.id) {
+            roles.push(role::LOST_KEYS);
+        }
         if roles.contains(&role::UNSAVED) || finding.nodes_with_role(role::UNSAVED).contains(&node.id) {
             let (more, figures) = cache.saves.get_or_init(node.id, || judge_save(context, node));
             roles.extend(more);
@@ -115,8 +117,12 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
 /// The further roles of a node whose keys the steps save, and the figures for their restore.
 fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
     let mut roles = vec![role::UNSAVED];
-    roles.extend((judge_last_copy(context, node) == LastCopy::Unknown).then_some(role::SAVED_IN_DOUBT));
-    roles.extend(may_have_missed_deletion(context, node).then_some(role::MISSED_DELETION));
+    if judge_last_copy(context, node) == LastCopy::Unknown {
+        roles.push(role::SAVED_IN_DOUBT);
+    }
+    if may_have_missed_deletion(context, node) {
+        roles.push(role::MISSED_DELETION);
+    }
     (roles, stakes::describe_stakes(context, node))
 }
 
@@ -228,27 +234,39 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
 
 fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     let view = context.view;
-    let has_last_copy = match view.primary_of(node) {
-        _ if node.keys() == Some(0) || is_spare_copy(view, node) => false,
-        Some(primary) if primary.is_up() && has_seen_evidence(context, node) => true,
-        // Only the exporter does not reach the primary.
-        Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
-        // A primary that continues has all its keys, and so has one that loads its AOF.
-        Some(primary) if view.find_presence(primary) == Presence::Silent => has_seen_evidence(context, node),
-        Some(primary) if !primary.is_up() && primary.has_its_address() => {
-            persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
-                || has_seen_evidence(context, node)
-        }
-        Some(primary) if primary.is_up() => return judge_replica(context, node, primary),
-        Some(_) => true,
-        // Its replica can be elected at any moment.
-        None => {
-            node.flagged_by > 0
-                && view.followers(node.id).next().is_some()
-                && view.find_presence(node) == Presence::CutOff
-        }
+    if node.keys() == Some(0) || is_spare_copy(view, node) {
+        return LastCopy::No;
+    }
+
+    let Some(primary) = view.primary_of(node) else {
+        // The replica of a primary that is cut off can be elected at any moment.
+        let may_be_replaced = node.flagged_by > 0
+            && view.followers(node.id).next().is_some()
+            && view.find_presence(node) == Presence::CutOff;
+        return may_be_replaced.into();
     };
-    has_last_copy.into()
+
+    if primary.is_up() && has_seen_evidence(context, node) {
+        return LastCopy::Probable;
+    }
+    // Only the exporter does not reach the primary.
+    if !primary.is_up() && view.is_reported_healthy(primary) {
+        return LastCopy::from(!node.is_link_up());
+    }
+    // A silent primary still has all its keys when it continues.
+    if view.find_presence(primary) == Presence::Silent {
+        return has_seen_evidence(context, node).into();
+    }
+    if primary.is_up() {
+        return judge_replica(context, node, primary);
+    }
+    if !primary.has_its_address() {
+        return LastCopy::Probable;
+    }
+
+    // A stopped primary gets all its keys back if it loads an AOF.
+    let has_aof = persistence_at_failure(context, primary) == Some(Persistence::EveryWrite);
+    LastCopy::from(!has_aof || has_seen_evidence(context, node))
 }
 
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {

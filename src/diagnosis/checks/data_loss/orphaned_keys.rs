@@ -40,13 +40,16 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     for (id, orphans) in &context.history.orphaned_keys {
         let Some(member) = context.view.member(*id).filter(|member| member.is_primary()) else { continue };
         has_count = true;
-        match orphans {
-            _ if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) => {}
-            OrphanedKeys { keys: 1.., confirmations: seen, .. } if *seen >= confirmations => {
-                findings.extend(build_finding(context, member, orphans));
-            }
-            OrphanedKeys { keys: 1.., .. } => unconfirmed = Some(&member.label),
-            _ => {}
+
+        let is_reported = findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]);
+        if is_reported || orphans.keys == 0 {
+            continue;
+        }
+
+        if orphans.confirmations >= confirmations {
+            findings.extend(build_finding(context, member, orphans));
+        } else {
+            unconfirmed = Some(&member.label);
         }
     }
     let uncounted_replica = kept_by_replica::add_findings(context, &mut findings);
@@ -81,8 +84,11 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     let unassigned = view.coverage.unassigned.difference(&node.member.slots).difference(&claimed);
     let slots = held.intersection(&unassigned);
     let keys = node.snapshot.count_keys_in(&slots)?;
-    let mut primaries = context.replying_primaries();
-    if primaries.any(|other| (other.snapshot.count_keys_in(&slots), other.member.id) > (Some(keys), id)) {
+    // If two nodes have the same number of keys, the higher id wins.
+    let has_more_keys = |other: Node<'_>| {
+        other.snapshot.count_keys_in(&slots).is_some_and(|count| (count, other.member.id) > (keys, id))
+    };
+    if context.replying_primaries().any(has_more_keys) {
         return None;
     }
     let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);

@@ -27,11 +27,18 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_rdb_last_save_ok", "node_aof_last_write_ok"],
 };
 
-/// What can fail, the INFO field with its status, and whether it belongs to the AOF.
-const STATUS: [(&str, &str, bool); 3] = [
-    ("RDB save", "rdb_last_bgsave_status", false),
-    ("AOF write", "aof_last_write_status", true),
-    ("AOF rewrite", "aof_last_bgrewrite_status", true),
+/// A way in which a node writes to its disk, and that can fail.
+struct DiskWrite {
+    name: &'static str,
+    /// The field of INFO with the status of the last attempt.
+    status_field: &'static str,
+    is_aof: bool,
+}
+
+const DISK_WRITES: [DiskWrite; 3] = [
+    DiskWrite { name: "RDB save", status_field: "rdb_last_bgsave_status", is_aof: false },
+    DiskWrite { name: "AOF write", status_field: "aof_last_write_status", is_aof: true },
+    DiskWrite { name: "AOF rewrite", status_field: "aof_last_bgrewrite_status", is_aof: true },
 ];
 
 /// How long a failed save is reported if the node has no save points, in seconds.
@@ -47,15 +54,19 @@ fn find_save_of_unknown_age(context: &Context<'_>) -> Option<String> {
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
-    if STATUS.iter().all(|(_, field, _)| node.text(field).is_none()) {
+    if DISK_WRITES.iter().all(|write| node.text(write.status_field).is_none()) {
         return Unknown(format!("{node} does not report the status of its last save"));
     }
     let aof = node.text("aof_enabled") == Some("1");
     let is_recent = matches!(failed_save(context, node.member.id), Seen { age, .. } if age < MANUAL_SAVE_AGE);
     let saves_rdb = node.setting("save") != Some("") || is_recent;
-    let relevant = STATUS.iter().filter(|(_, _, of_aof)| if *of_aof { aof } else { saves_rdb });
-    let failed = relevant.filter(|(_, field, _)| node.text(field).is_some_and(|status| status == "err"));
-    let failed: Vec<&str> = failed.map(|(what, _, _)| *what).collect();
+    let mut failed = Vec::new();
+    for write in &DISK_WRITES {
+        let is_in_use = if write.is_aof { aof } else { saves_rdb };
+        if is_in_use && node.text(write.status_field) == Some("err") {
+            failed.push(write.name);
+        }
+    }
     let mut long_save = LongSave::find(context, node);
     match long_save.as_ref().map(|save| save.feeds_other_node(context, node)) {
         Some(Some(true)) => long_save = None,
@@ -86,8 +97,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         None => (format!("Persistence failing on {node}: the {failure}"), String::new()),
     };
     let saved = node.snapshot.last_saved_at();
+    let needs_save = failed.contains(&"RDB save");
     // A new AOF replaces one that a failed write may have damaged.
-    let has_failed = |is_rdb: bool| failed.iter().any(|what| (*what == "RDB save") == is_rdb);
+    let needs_rewrite = failed.iter().any(|what| *what != "RDB save");
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(f64::from(refuses == Some(true)))
@@ -97,8 +109,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("changes_since", node.unsigned("rdb_changes_since_last_save").map(Count))
         .with_evidence("aof", aof)
         .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
-        .with_nodes("SAVING", has_failed(true).then_some(node.member))
-        .with_nodes("REWRITING", has_failed(false).then_some(node.member));
+        .with_nodes("SAVING", needs_save.then_some(node.member))
+        .with_nodes("REWRITING", needs_rewrite.then_some(node.member));
     match long_save {
         Some(save) => with_long_save(finding, node, &save, failed.is_empty()).into(),
         None => finding.into(),

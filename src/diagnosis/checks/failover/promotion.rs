@@ -98,13 +98,14 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
         }
     }
     let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
-    replying.filter(|member| member.count_shard_keys() > Some(0)).collect()
+    replying.filter(|member| member.count_shard_keys().is_some_and(|keys| keys > 0)).collect()
 }
 
 /// Whether a replica was away before its primary failed, or has been stopped, started or demoted since.
 pub(in crate::checks) fn has_missed_writes(context: &Context<'_>, node: &Member, primary: &Member) -> bool {
     // A replica that is cut off still reports its link as up.
-    let silent = seconds_since_any_pong(context, node.id).filter(|_| node.flagged_by > 0).unwrap_or(0.0);
+    let silent =
+        if node.flagged_by > 0 { seconds_since_any_pong(context, node.id).unwrap_or(0.0) } else { 0.0 };
     let down = node.link().and_then(|link| link.down_seconds).unwrap_or(0);
     let idle = node.link().and_then(|link| link.last_io_seconds).unwrap_or(0);
     let away = silent.max(down.max(idle.saturating_sub(PING_PERIOD)) as f64);
@@ -122,8 +123,8 @@ pub(in crate::checks) fn describe_incompatible_versions(
     primary: Node<'_>,
 ) -> Option<String> {
     let (own, newer) = (replica.version()?, primary.version()?);
-    let ((product, number), (primary_product, primary_number)) =
-        (parse_release(&own)?, parse_release(&newer)?);
+    let (product, number) = parse_release(&own)?;
+    let (primary_product, primary_number) = parse_release(&newer)?;
     let is_incompatible = product != primary_product || number < primary_number;
     is_incompatible.then(|| format!("{own} on {replica}, {newer} on its primary {primary}"))
 }

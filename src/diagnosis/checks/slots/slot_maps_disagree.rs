@@ -104,10 +104,12 @@ fn build_finding(
     let owners: Vec<&Member> = owners.filter_map(|row| context.view.member(row.id)).collect();
     let has_deleted_its_slots =
         deviating.iter().any(|member| owners.iter().any(|owner| owner.id == member.id));
-    let situation = match (owners.is_empty(), has_deleted_its_slots) {
-        (true, _) => "unassigned_on_most_nodes",
-        (false, true) => "deleted_on_the_owner",
-        (false, false) => CUT_OFF_FROM_THE_OWNER,
+    let situation = if owners.is_empty() {
+        "unassigned_on_most_nodes"
+    } else if has_deleted_its_slots {
+        "deleted_on_the_owner"
+    } else {
+        CUT_OFF_FROM_THE_OWNER
     };
     let finding = Finding::new(Subject::slots(slots.clone(), &deviating), headline)
         .with_details(details)

@@ -68,7 +68,7 @@ pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Du
     if gaps.len() < limit {
         return Clear.or_unknown(context.is_first_poll().then_some("the first poll shows no change"));
     }
-    // The slots with more gaps than the index.
+    // `repeated[n]` has the slots with more than n gaps.
     let mut repeated = vec![SlotSet::new(); limit];
     for gap in &gaps {
         for count in (1..limit).rev() {
@@ -151,13 +151,15 @@ fn add_reason(
     let alike = gaps.iter().filter(|gap| gap.reason == last.reason && gap.owner == last.owner).count();
     let share = if alike == count { "each".to_owned() } else { alike.to_string() };
     finding.summary += &format!(" In {share} of them, {label} {cause}.");
-    if let Some(handovers) =
-        find_repeated_handovers(context, owner).filter(|_| last.reason == GapReason::WritesPaused)
+    if last.reason == GapReason::WritesPaused
+        && let Some(handovers) = find_repeated_handovers(context, owner)
     {
         return Some(Finding { evidence: finding.evidence, magnitude: finding.magnitude, ..handovers });
     }
     let stall = find_stall_since(context, node.id, gaps.first()?.began_at);
-    finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    if let Some(stall) = stall {
+        finding.summary += &format!(" {}.", stall.describe());
+    }
     finding.lacks_cause =
         last.reason == GapReason::SlowOwner && stall.is_none_or(|it| it.cause == StallCause::Unknown);
     let finding = finding.in_situation(situation).with_nodes(role::NODE, [node]);

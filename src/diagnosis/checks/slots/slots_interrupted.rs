@@ -19,8 +19,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["slots_unserved_seconds_total"],
 };
 
+const MIN_GAPS: usize = 5;
+
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let gaps = find_repeated_gaps(context, 5, MAX_GAP_AGE);
+    let gaps = find_repeated_gaps(context, MIN_GAPS, MAX_GAP_AGE);
     let handovers =
         context.view.owners().filter_map(|owner| find_repeated_handovers(context, owner)).collect_vec();
     if handovers.is_empty() {

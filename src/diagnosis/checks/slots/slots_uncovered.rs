@@ -75,7 +75,7 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 /// Why more commands fail than those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
 
-/// Follows the missing slots of a node that is alone.
+/// Ends the summary for unassigned slots if the cluster has only one node.
 pub const KNOWS_NO_OTHER: &str =
     " The node knows no other node: the cluster was never formed, or the node has forgotten its peers.";
 
@@ -94,17 +94,25 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     CheckState::from_findings(findings).or_unknown(find_unconfirmed_silence(context))
 }
 
-/// Why the first poll cannot tell: an owner counts as unresponsive only when it has not replied to two.
+/// Why the coverage is unknown in the first poll: an owner counts as unresponsive only after two polls without a reply.
 fn find_unconfirmed_silence(context: &Context<'_>) -> Option<String> {
-    let waits = |owner: &&Member| {
-        owner.is_busy()
-            || owner.error_cause().is_some_and(ErrorCause::is_missing_reply)
-            || (!context.view.facts.has_gossip
-                && owner.info().is_none()
-                && owner.error_cause().is_some_and(|cause| !cause.is_login_failure()))
-    };
-    let owner = context.view.owners().find(waits).filter(|_| context.is_first_poll())?;
+    if !context.is_first_poll() {
+        return None;
+    }
+
+    let owner = context.view.owners().find(|owner| may_be_unresponsive(context.view, owner))?;
     Some(format!("{owner} has not replied to the first poll"))
+}
+
+fn may_be_unresponsive(view: &ClusterView, owner: &Member) -> bool {
+    if owner.is_busy() || owner.error_cause().is_some_and(ErrorCause::is_missing_reply) {
+        return true;
+    }
+
+    // Without gossip, no peer flags a dead owner, so every error except a failed login counts.
+    !view.facts.has_gossip
+        && owner.info().is_none()
+        && owner.error_cause().is_some_and(|cause| !cause.is_login_failure())
 }
 
 /// One finding for each owner of these slots, and one for the slots without an owner.
@@ -134,7 +142,9 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
     }
     if !slots.is_empty() {
         let mut finding = unassigned::build_finding(context, &slots);
-        finding.summary.extend((context.view.members.len() == 1).then_some(KNOWS_NO_OTHER));
+        if context.view.members.len() == 1 {
+            finding.summary += KNOWS_NO_OTHER;
+        }
         findings.push(finding);
     }
     findings
@@ -162,34 +172,34 @@ fn start_finding(
     if is_all_refused(context, slots) {
         details += &format!(" {ALL_REFUSED}.");
     }
-    full_coverage::add_roles(
-        context,
-        Finding::new(subject, headline).with_details(details).with_magnitude(share),
-        owner,
-        !failing.difference(slots).is_empty(),
-    )
-    .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
-    .with_evidence("reason", reason)
-    .with_evidence("slots", slots.clone())
-    .with_evidence("count", Count(count.into()))
-    .with_evidence("share", Ratio(share))
+    let finding = Finding::new(subject, headline).with_details(details).with_magnitude(share);
+    let are_other_slots_refused = !failing.difference(slots).is_empty();
+    full_coverage::add_roles(context, finding, owner, are_other_slots_refused)
+        .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
+        .with_evidence("reason", reason)
+        .with_evidence("slots", slots.clone())
+        .with_evidence("count", Count(count.into()))
+        .with_evidence("share", Ratio(share))
 }
 
 fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
     let (state, circumstances) = describe_owner(context, reason, owner);
     let replicas = group_candidates(context, owner);
     let candidates = failover_candidates(context.view, owner).filter(|replica| !replica.is_failed);
-    // The owner runs, but the other nodes cannot reach it.
-    let replying = Some(&owner.label).filter(|_| owner.is_up() && reason != "owner_loading");
+    let is_loading = reason == "owner_loading";
+    // An owner can reply to the exporter while the other nodes cannot reach it.
+    let replying = if owner.is_up() && !is_loading { Some(&owner.label) } else { None };
     let mut finding = start_finding(context, reason, slots, Some(owner), state)
         .with_list("replicas_that_could_take_over", candidates)
         .with_list("owners_that_reply", replying)
         .with_optional_evidence("owners_with_a_script", owner.is_busy().then(|| EvidenceValue::list([owner])))
         .with_optional_evidence("keys_held_by", unassigned::list_key_holders(context, slots));
-    let effect = match finding.impact.and_then(|impact| impact.commands) {
-        _ if is_all_refused(context, slots) => ALL_REFUSED.to_owned(),
-        Some(commands) => format!("{} of commands fail", format_percent(commands.ratio)),
-        None => "Commands on their keys fail".to_owned(),
+    let effect = if is_all_refused(context, slots) {
+        ALL_REFUSED.to_owned()
+    } else if let Some(commands) = finding.impact.and_then(|impact| impact.commands) {
+        format!("{} of commands fail", format_percent(commands.ratio))
+    } else {
+        "Commands on their keys fail".to_owned()
     };
     // The node comes first, since the steps are about it.
     let share = format_percent(slots.share());
@@ -205,7 +215,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     let finding = replicas.add_evidence(finding);
     let restarts = find_failed_starts(context, owner);
     // Waiting does not help an owner that never finishes loading.
-    if let Some(restarts) = restarts.as_ref().filter(|_| reason == "owner_loading") {
+    if is_loading && let Some(restarts) = &restarts {
         return restarts.explain(context, finding);
     }
     let finding = finding.with_details(describe_last_work(context, owner));
@@ -233,17 +243,26 @@ fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
 
 /// Why an owner does not serve its slots: the words that follow its name, and a sentence with the circumstances.
 fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> (&'static str, String) {
-    let state = match reason {
-        "owner_loading" => return ("is still loading its dataset", String::new()),
-        _ if owner.is_busy() => return ("runs a script", "It refuses all other commands (BUSY).".to_owned()),
-        "owner_unresponsive" => {
-            return ("accepts connections and does not reply", "No peer flags it.".to_owned());
-        }
-        "owner_gone" => "has no address in the node tables",
-        _ if context.view.is_pasted => "is flagged as FAIL",
-        _ if owner.is_up() => "is cut off from its peers",
-        _ if !context.view.facts.has_gossip => "has not replied to two polls",
-        _ => "is down",
+    if reason == "owner_loading" {
+        return ("is still loading its dataset", String::new());
+    }
+    if owner.is_busy() {
+        return ("runs a script", "It refuses all other commands (BUSY).".to_owned());
+    }
+    if reason == "owner_unresponsive" {
+        return ("accepts connections and does not reply", "No peer flags it.".to_owned());
+    }
+
+    let state = if reason == "owner_gone" {
+        "has no address in the node tables"
+    } else if context.view.is_pasted {
+        "is flagged as FAIL"
+    } else if owner.is_up() {
+        "is cut off from its peers"
+    } else if !context.view.facts.has_gossip {
+        "has not replied to two polls"
+    } else {
+        "is down"
     };
 
     (state, describe_replicas(context, owner, state))

@@ -63,12 +63,12 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let (winner, loser) = if pair.0.config_epoch >= pair.1.config_epoch { pair } else { (pair.1, pair.0) };
     let lost = measure_own_writes(context, loser, winner);
     let loser_keys = loser.keys();
-    let loss = match lost {
-        _ if winner.keys() == Some(0) && loser_keys > Some(0) => {
-            "all of its keys: the other has none".to_owned()
-        }
-        Some(lost) => format!("{} of writes", format_bytes(lost)),
-        None => "its writes since the split".to_owned(),
+    let loss = if winner.keys() == Some(0) && loser_keys.is_some_and(|keys| keys > 0) {
+        "all of its keys: the other has none".to_owned()
+    } else if let Some(lost) = lost {
+        format!("{} of writes", format_bytes(lost))
+    } else {
+        "its writes since the split".to_owned()
     };
     // A node that came back without its data has nothing to save, but its files may contain the only copy.
     let is_empty = loser_keys == Some(0);
@@ -101,12 +101,13 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     // It may have been restarted without its keys, so its files are copied, too.
     let is_emptied = find_key_shortage(loser, winner) == Some(KeyShortage::Emptied);
     // With equal epochs, the ids decide which of them takes a higher one.
-    let endangered = [loser].into_iter().chain((winner.config_epoch == loser.config_epoch).then_some(winner));
+    let endangered: &[&Member] =
+        if winner.config_epoch == loser.config_epoch { &[loser, winner] } else { &[loser] };
     finding
         .in_situation(if is_empty { "losing_side_has_no_keys" } else { "losing_side_has_keys" })
         .with_nodes(role::LOSER, [loser])
         .with_nodes(role::HOLDING, is_demoted.then_some(winner))
-        .with_nodes(role::ENDANGERED, endangered)
+        .with_nodes(role::ENDANGERED, endangered.iter().copied())
         .with_nodes(role::DEMOTED, is_demoted.then_some(loser))
         .with_nodes("KEEPING", (!is_demoted).then_some(loser))
         .with_nodes(role::LOST_KEYS, (is_demoted && is_emptied).then_some(loser))

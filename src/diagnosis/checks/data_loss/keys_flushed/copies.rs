@@ -51,9 +51,13 @@ pub(super) struct Copies<'a> {
 
 impl<'a> Copies<'a> {
     pub(super) fn find(context: &Context<'a>, owner: &Member, flush: &Flush) -> Self {
-        let mut found = Vec::new();
         // Nobody can get at the nodes and files of a managed service.
-        for member in context.view.members.iter().filter(|_| !context.view.facts.is_managed()) {
+        if context.view.facts.is_managed() {
+            return Self { place: Place::Backup, holders: Vec::new() };
+        }
+
+        let mut found = Vec::new();
+        for member in &context.view.members {
             if member.shard == owner.shard || member.primary == Some(owner.id) {
                 found.extend(find_place(context, member, flush).map(|place| (place, member)));
             }
@@ -61,10 +65,8 @@ impl<'a> Copies<'a> {
         found.sort_by_key(|(place, member)| (*place, member.id != owner.id, &member.label));
         let place = found.first().map_or(Place::Backup, |(place, _)| *place);
         let holders = found.into_iter().filter(|(other, _)| *other == place).map(|(_, member)| member);
-        Self {
-            place,
-            holders: holders.take(if place == Place::SilentReplica { usize::MAX } else { 1 }).collect(),
-        }
+        let max_holders = if place == Place::SilentReplica { usize::MAX } else { 1 };
+        Self { place, holders: holders.take(max_holders).collect() }
     }
 }
 

@@ -27,10 +27,13 @@ pub(super) fn judge_replica(context: &Context<'_>, replica: &Member, primary: &M
     if primary.is_followed_by(replica) {
         return LastCopy::No;
     }
-    let is_ahead =
-        !primary.has_history_of(replica) && measure_own_writes(context, replica, primary) > Some(0);
+    let is_ahead = !primary.has_history_of(replica)
+        && measure_own_writes(context, replica, primary).is_some_and(|bytes| bytes > 0);
+    if is_ahead || has_missed_reported_loss(context, replica) {
+        return LastCopy::Probable;
+    }
+
     match absence(context, replica.id) {
-        _ if is_ahead || has_missed_reported_loss(context, replica) => LastCopy::Probable,
         Seen { value, .. } if value.is_observed => LastCopy::No,
         Seen { .. } | NeverSeen => LastCopy::Unknown,
     }
@@ -46,7 +49,11 @@ pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> 
     {
         return true;
     }
-    let Some(primary) = node.primary.filter(|_| !node.is_up()) else { return false };
+    if node.is_up() {
+        return false;
+    }
+
+    let Some(primary) = node.primary else { return false };
     context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
 }
 
@@ -73,7 +80,7 @@ fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
 
 /// The node that serves the slots of which this node has keys.
 pub(super) fn find_receiver<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
-    let winner = node.owns_slots().then(|| find_winner(context.view, node)).flatten();
+    let winner = if node.owns_slots() { find_winner(context.view, node) } else { None };
     winner.or_else(|| find_serving_node(context, node)).or_else(|| context.view.find_successor(node))
 }
 

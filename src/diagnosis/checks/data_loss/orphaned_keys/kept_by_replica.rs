@@ -10,9 +10,12 @@ pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -
     let (view, mut why_unknown) = (context.view, None);
     for (id, kept) in list_kept_keys(context) {
         let Some(member) = view.member(*id) else { continue };
+        if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) {
+            continue;
+        }
+
         let is_linked = view.primary_of(member).is_some_and(|primary| primary.is_followed_by(member));
         match kept {
-            _ if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) => {}
             KeptKeys::Unserved { slots, .. }
                 if context.history.moved_losses.iter().any(|loss| !loss.slots.is_disjoint(slots)) => {}
             KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at }

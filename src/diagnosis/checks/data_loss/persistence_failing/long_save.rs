@@ -33,10 +33,8 @@ impl LongSave {
     /// `None` if the node has no such child.
     pub(super) fn find(context: &Context<'_>, node: Node<'_>) -> Option<Self> {
         let is_rdb = node.text("rdb_bgsave_in_progress") == Some("1");
-        let (current, last) = match is_rdb {
-            true => ("rdb_current_bgsave_time_sec", "rdb_last_bgsave_time_sec"),
-            false => ("aof_current_rewrite_time_sec", "aof_last_rewrite_time_sec"),
-        };
+        let current = if is_rdb { "rdb_current_bgsave_time_sec" } else { "aof_current_rewrite_time_sec" };
+        let last = if is_rdb { "rdb_last_bgsave_time_sec" } else { "aof_last_rewrite_time_sec" };
         let seconds = node.unsigned(current)? as f64;
         let previous = node.unsigned(last).map(|seconds| seconds as f64);
         // The dataset may have been much smaller at the previous save, and that save may have hung, too.

@@ -46,9 +46,11 @@ impl Roles {
         self.0.get(role).map_or(&[], Vec::as_slice)
     }
 
-    /// Gives the nodes that have the second role of a pair in a finding the first role.
+    /// Copies roles from a finding. Each pair has the role in the group, and then the role in the finding.
     fn copy(&mut self, finding: &Finding, pairs: &[(&'static str, &str)]) {
-        pairs.iter().for_each(|(role, source)| self.add(role, finding.nodes_with_role(source)));
+        for (role, source) in pairs {
+            self.add(role, finding.nodes_with_role(source));
+        }
     }
 
     fn add_uncovered_shard(&mut self, view: &ClusterView, finding: &Finding) {
@@ -81,9 +83,10 @@ impl Roles {
         self.copy(finding, roles);
         // No failover ends this outage, so the other shards must not wait for it.
         let mut replicas = finding.nodes_with_role(role::OWNER).iter().flat_map(|id| view.followers(*id));
-        if !replicas.any(|replica| {
+        let has_candidate = replicas.any(|replica| {
             view.find_presence(replica) == Presence::Connected && replica.count_shard_keys() != Some(0)
-        }) {
+        });
+        if !has_candidate {
             self.copy(finding, &[(role::REFUSING, role::REFUSING), (role::RELAXED, role::REFUSING)]);
         }
     }
@@ -96,34 +99,40 @@ impl Roles {
                 self.add(role::ENDANGERED, &[loser.id]);
                 self.add(role::WINNER, &[winner.id]);
                 let is_demoted = loser.slots.difference(&view.coverage.conflicting).is_empty();
-                self.add(role::DEMOTED, is_demoted.then_some(loser.id).as_slice());
+                if is_demoted {
+                    self.add(role::DEMOTED, &[loser.id]);
+                }
             }
         }
     }
 
     /// Adds how a node comes back, and what the last resort does to it.
     fn add_node(&mut self, context: &Context<'_>, node: &Member) {
-        let (view, id) = (context.view, [node.id]);
         let has_role = |role| self.get(role).contains(&node.id);
+        if has_role(role::KEEPER) || has_role(role::STARTING) || has_role(role::POSTPONED) {
+            return;
+        }
+
+        let is_primary_starting = node.primary.is_some_and(|id| self.get(role::STARTING).contains(&id));
+        if is_primary_starting && is_started_later(context, node) {
+            return;
+        }
+
         let is_owner = node.owns_slots() && !has_role(role::DEMOTED);
         let can_wait = !self.get(role::OWNER).is_empty() && !has_role(role::DEMOTED);
-        let role = match view.find_presence(node) {
-            _ if has_role(role::KEEPER) || has_role(role::STARTING) || has_role(role::POSTPONED) => return,
-            _ if node.primary.is_some_and(|id| self.get(role::STARTING).contains(&id))
-                && is_started_later(context, node) =>
-            {
-                return;
-            }
+        let role = match context.view.find_presence(node) {
             Presence::Silent if is_owner => "UNRESPONSIVE",
-            // It may come back empty, and no finding has judged its shard yet.
+            // A stopped owner may come back empty, and no finding has judged its shard yet.
             Presence::Stopped if is_owner && !has_role(role::OWNER) => return,
             _ => role::JOINING,
         };
-        self.add(role, &id);
+        self.add(role, &[node.id]);
         // While slots are uncovered, the last resort only serves them.
         if !is_owner && !can_wait {
-            self.add(role::GONE, &id);
-            self.add("STRANDED", if node.is_up() { &id } else { &[] });
+            self.add(role::GONE, &[node.id]);
+            if node.is_up() {
+                self.add("STRANDED", &[node.id]);
+            }
         }
     }
 
@@ -162,14 +171,15 @@ pub(super) fn assign_roles(
         }
     }
     roles.add_losers(view, nodes);
-    nodes.iter().for_each(|node| roles.add_node(context, node));
+    for node in nodes {
+        roles.add_node(context, node);
+    }
     let finding = with_unsaved_nodes(context, roles.to_finding(view));
     let endangered = list_endangered(view, &finding);
-    match apart.map(str::to_owned).sorted().dedup().collect_vec() {
-        checks if checks.is_empty() => finding.with_nodes("APART", []),
-        checks => finding.with_words("APART", checks),
-    }
-    .with_nodes(role::ENDANGERED, endangered)
+    let checks = apart.map(str::to_owned).sorted().dedup().collect_vec();
+    let finding =
+        if checks.is_empty() { finding.with_nodes("APART", []) } else { finding.with_words("APART", checks) };
+    finding.with_nodes(role::ENDANGERED, endangered)
 }
 
 /// The nodes whose keys no hold protects. The first step that reconnects a node can reconnect all, so all are saved before it.
@@ -179,10 +189,9 @@ fn list_endangered<'a>(view: &'a ClusterView, finding: &Finding) -> Vec<&'a Memb
     for node in &view.members {
         let is_unprotected = has_role(node, role::MISSED_DELETION) || (node.is_up() && node.owns_slots());
         let needs_copy = has_role(node, role::UNSAVED) && is_unprotected;
-        nodes.extend(
-            (has_role(node, role::ENDANGERED) || (has_role(node, role::JOINING) && needs_copy))
-                .then_some(node),
-        );
+        if has_role(node, role::ENDANGERED) || (has_role(node, role::JOINING) && needs_copy) {
+            nodes.push(node);
+        }
     }
     nodes
 }

@@ -26,22 +26,33 @@ pub(super) fn add_roles(
     });
     let (mut refusing, mut relaxed) = (Vec::new(), Vec::new());
     for node in context.view.members.iter().filter(|node| node.is_up()) {
-        let is_on = node.setting(SETTING) != Some("no");
-        let was_on = !is_on
-            && (matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent)
-                || was_changed_in_outage(context, node.id, SETTING));
-        refusing.extend((is_refusing && is_on).then_some(node));
-        // Settings are read less often than the state, which shows the change at once.
-        let has_changed = is_flagged
-            && !is_refusing
-            && owner.is_some_and(|owner| {
-                node.row_of(owner.id).is_some_and(|row| row.failure_flag == FailureFlag::Fail)
-            })
-            && node.setting(SETTING).is_some()
-            && node.cluster_info().is_some_and(|info| info.state_ok);
-        relaxed.extend(if is_on { has_changed } else { was_on }.then_some(node));
+        if node.setting(SETTING) == Some("no") {
+            if was_turned_off_in_outage(context, node, silent) {
+                relaxed.push(node);
+            }
+        } else if is_refusing {
+            refusing.push(node);
+        } else if is_flagged && owner.is_some_and(|owner| serves_despite_failure(node, owner)) {
+            // Settings are read less often than the state, which shows the change at once.
+            relaxed.push(node);
+        }
     }
+
     finding.with_nodes(role::REFUSING, refusing).with_nodes(role::RELAXED, relaxed)
+}
+
+/// Whether the setting was turned off during an outage. `silent_seconds` is the time since the last reply of the owner.
+fn was_turned_off_in_outage(context: &Context<'_>, node: &Member, silent_seconds: f64) -> bool {
+    let before = setting_before_change(context, node.id, SETTING);
+    matches!(before, Seen { value: "yes", age } if age <= silent_seconds)
+        || was_changed_in_outage(context, node.id, SETTING)
+}
+
+/// Whether a node that has the setting reports `cluster_state:ok`, although it flags the owner as FAIL.
+fn serves_despite_failure(node: &Member, owner: &Member) -> bool {
+    node.row_of(owner.id).is_some_and(|row| row.failure_flag == FailureFlag::Fail)
+        && node.setting(SETTING).is_some()
+        && node.cluster_info().is_some_and(|info| info.state_ok)
 }
 
 /// For a list that turns the setting off on the nodes with the role `REFUSING`: gives these nodes the role `RELAXED`, too.

@@ -71,8 +71,11 @@ pub(super) fn add_remedy(
 /// The former replica that has taken over the other slots of a failed owner. It leaves slots behind that the owner got just before
 /// its failure.
 pub(super) fn find_heir<'a>(view: &'a ClusterView, owner: &Member) -> Option<&'a Member> {
-    let is_alone = !owner.is_up() && view.followers(owner.id).next().is_none();
-    let mut shard = view.owners().filter(|other| is_alone && other.shard == owner.shard);
+    if owner.is_up() || view.followers(owner.id).next().is_some() {
+        return None;
+    }
+
+    let mut shard = view.owners().filter(|other| other.shard == owner.shard);
     shard.find(|other| other.is_up() && other.config_epoch > owner.config_epoch)
 }
 
@@ -86,13 +89,19 @@ fn add_promotion(
     let is_among = |nodes: &[&Member]| nodes.iter().any(|node| node.id == replica.id);
     let is_old = is_among(&replicas.with_old_keys);
     let finding = Finding { guards_last_copy: is_old, ..finding }.with_nodes(role::REPLICA, [replica]);
-    match describe_outdated_epoch(context.view, replica) {
-        _ if is_among(&replicas.without_votes) => finding.in_situation("replica_gets_no_votes"),
-        _ if is_among(&replicas.indirect) => finding.in_situation("indirect_replica_has_the_keys"),
-        Some(_) => add_takeover(finding, owner, replica),
-        None if is_old => finding.in_situation(situation::REPLICA_HAS_OLD_KEYS),
-        None => finding.in_situation(situation::REPLICA_HAS_THE_KEYS),
+    if is_among(&replicas.without_votes) {
+        return finding.in_situation("replica_gets_no_votes");
     }
+    if is_among(&replicas.indirect) {
+        return finding.in_situation("indirect_replica_has_the_keys");
+    }
+    if describe_outdated_epoch(context.view, replica).is_some() {
+        return add_takeover(finding, owner, replica);
+    }
+    if is_old {
+        return finding.in_situation(situation::REPLICA_HAS_OLD_KEYS);
+    }
+    finding.in_situation(situation::REPLICA_HAS_THE_KEYS)
 }
 
 /// The remedy for a replica with an outdated epoch. It needs no votes, so a majority must agree that the owner has failed.

@@ -45,25 +45,36 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = finding
         .with_nodes(role::OWNER, former.iter().map(|(owner, _)| *owner))
         .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_argument()).collect());
-    let primaries = context.view.primaries().filter(|member| member.is_up() && former.is_empty());
-    let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
-    match replica {
-        Some(replica) => finding
+    if let Some(replica) = replica {
+        return finding
             .with_nodes(role::REPLICA, [replica])
             .guarding_last_copy()
-            .in_situation("replica_of_a_replica_has_the_keys"),
-        None if context.replying_primaries().any(may_hide_keys) => {
-            let searched =
-                context.replying_primaries().filter(|node| former.is_empty() && may_hide_keys(*node));
-            let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
-            finding.with_nodes(role::PRIMARY, smallest).in_situation("servers_hide_their_keys")
-        }
-        None => {
-            let neighbour = find_owner_that_lacks(context.view, slots).filter(|_| former.is_empty());
-            let finding = finding.with_nodes(role::PRIMARY, smallest.filter(|_| neighbour.is_none()));
-            finding.with_nodes("NEIGHBOUR", neighbour).in_situation("no_node_has_keys")
-        }
+            .in_situation("replica_of_a_replica_has_the_keys");
     }
+
+    // Another primary gets the slots only if no former owner is known.
+    let needs_owner = former.is_empty();
+    let smallest = if needs_owner { find_smallest_primary(context.view) } else { None };
+    if context.replying_primaries().any(may_hide_keys) {
+        let searched = context.replying_primaries().filter(|node| needs_owner && may_hide_keys(*node));
+        return finding
+            .with_nodes("SEARCHED", searched.map(|node| node.member))
+            .with_nodes(role::PRIMARY, smallest)
+            .in_situation("servers_hide_their_keys");
+    }
+
+    let neighbour = if needs_owner { find_owner_that_lacks(context.view, slots) } else { None };
+    let primary = if neighbour.is_none() { smallest } else { None };
+    finding
+        .with_nodes(role::PRIMARY, primary)
+        .with_nodes("NEIGHBOUR", neighbour)
+        .in_situation("no_node_has_keys")
+}
+
+/// The replying primary with the fewest slots. A primary without slots is the last choice.
+fn find_smallest_primary(view: &ClusterView) -> Option<&Member> {
+    let primaries = view.primaries().filter(|member| member.is_up());
+    primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()))
 }
 
 /// The primaries that owned unassigned slots before, each with these slots: as an earlier poll showed, or as some node table
@@ -119,7 +130,8 @@ fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> 
             !primary.is_primary() || (is_owner_unknown && is_stopped && primary.slots.is_empty())
         })
     });
-    rank_replicas(view, replicas.filter(|member| member.count_shard_keys() > Some(0))).first().copied()
+    let with_keys = replicas.filter(|member| member.count_shard_keys().is_some_and(|keys| keys > 0));
+    rank_replicas(view, with_keys).first().copied()
 }
 
 /// The primaries that have keys in these slots, each with their number; `None` if no keys were counted.
