@@ -58,7 +58,8 @@ impl FiringCheck<'_> {
 impl<'a> Causes<'a> {
     /// Collects the firing checks of a poll.
     pub fn new(results: &'a [CheckResult], view: &'a ClusterView) -> Self {
-        let (mut firing, mut carriers) = (Vec::new(), Vec::new());
+        let mut firing = Vec::new();
+        let mut carriers = Vec::new();
         for check_result in results {
             let findings = check_result.state.findings();
             if findings.is_empty() {
@@ -125,7 +126,8 @@ impl<'a> Causes<'a> {
         if is_never_withheld(check_result, finding) {
             return steps;
         }
-        let (withheld, mut safe) = (self.find_withheld_operations(&steps, check_result), Vec::new());
+        let withheld = self.find_withheld_operations(&steps, check_result);
+        let mut safe = Vec::new();
         for marked in steps {
             let Some(code) = withheld.get(&marked.operation) else {
                 safe.push(marked);

@@ -205,7 +205,8 @@ impl CommandWriter<'_> {
 
     /// The arguments with their nodes, and with a seed if none of these replies. Also returns whether the operation needs a cluster.
     fn fill_in_repair(&self, arguments: &[&str], index: usize) -> (String, bool) {
-        let (mut words, mut has_entry) = (Vec::new(), false);
+        let mut words = Vec::new();
+        let mut has_entry = false;
         for (position, word) in arguments.iter().enumerate() {
             let Some(nodes) = self.find_arguments(word, index) else {
                 words.push(self.fill_in(&[word], index));
@@ -257,7 +258,8 @@ impl CommandWriter<'_> {
     /// The nodes that a word such as `REPLICA_ADDRESS` or `REPLICA_LIST` stands for, as `repair` takes them, each with whether it
     /// replies. `None` for other words. `REPLICA_NAME` is the id of a node that is down, which can return at another address.
     fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
-        let (list, awaited) = (word.strip_suffix("_LIST"), word.strip_suffix("_NAME"));
+        let list = word.strip_suffix("_LIST");
+        let awaited = word.strip_suffix("_NAME");
         let role =
             if word == "ADDRESS" { role::NODE } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
         let servers = placeholders::find_servers(role, self.roles).iter();

@@ -50,7 +50,8 @@ pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, re
     if reader == Reader::Person {
         for node in placeholders::find_nodes(role, finding, view) {
             let Some(pod) = view.pod_of(node) else { continue };
-            let (name, namespace) = (quote_for_shell(pod.name), quote_for_shell(pod.namespace));
+            let name = quote_for_shell(pod.name);
+            let namespace = quote_for_shell(pod.namespace);
             let line = format!("kubectl set image pod {name} --namespace {namespace} {NO_IMAGE}");
             commands.push(ShellCommand { line, comment: String::new() });
         }

@@ -96,7 +96,8 @@ impl<'a> StepList<'a> {
     /// Empties the list, and returns the missing nodes that its steps waited for and that own no slots after those steps.
     /// Returns no nodes on a managed service, whose provider replaces them.
     pub(super) fn start_again_without_missing_nodes(&mut self) -> Vec<&'a Member> {
-        let (view, promoted) = (self.view, &self.progress.promoted);
+        let view = self.view;
+        let promoted = &self.progress.promoted;
         let mut missing = Vec::from_iter(self.progress.returned.iter().filter_map(|id| view.member(*id)));
         missing.retain(|node| !node.is_up() && !promoted.contains(&node.id) && !view.facts.is_managed());
         missing
@@ -146,7 +147,8 @@ impl<'a> StepList<'a> {
         let Some(procedure) = Procedure::find(name) else { return };
         let call =
             Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
-        let (roles, start) = ((procedure.assign_roles)(&call), self.steps.len());
+        let roles = (procedure.assign_roles)(&call);
+        let start = self.steps.len();
         let effect = procedure.find_effect(&call, &roles);
         let nodes = Vec::from_iter(call.nodes(0).iter().map(|node| node.id));
         for template in procedure.steps() {
@@ -372,7 +374,8 @@ impl<'a> StepList<'a> {
         self.operation = operation;
         self.has_ended = false;
 
-        let (view, progress) = (self.view, &self.progress);
+        let view = self.view;
+        let progress = &self.progress;
         let saved = progress.files.iter().chain(&progress.copied).find_map(|id| view.member(*id));
         let primaries = saved.map(|node| progress.find_next_primaries(node, view)).unwrap_or_default();
         let target = primaries.into_iter().find(|it| it.is_up() && !progress.saved.contains(&it.id));

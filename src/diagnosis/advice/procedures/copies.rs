@@ -10,7 +10,9 @@ use rce_cluster::shard::Presence::Silent;
 use rce_cluster::shard::{count_extra_keys, rank_replicas};
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
-    let (mut running, mut away, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut away = Vec::new();
+    let mut emptied = Vec::new();
     for node in call.nodes(0).into_iter().filter(|node| !call.progress.saved.contains(&node.id)) {
         if !call.view.is_running(node) {
             away.push(node);

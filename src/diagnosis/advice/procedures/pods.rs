@@ -19,7 +19,8 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut nodes = call.nodes(0);
     nodes.retain(|node| !call.progress.returned.contains(&node.id));
-    let (mut removed, mut sets) = (Vec::new(), Vec::new());
+    let mut removed = Vec::new();
+    let mut sets = Vec::new();
     for (set, numbers, pods) in find_removed_pods(view) {
         let is_new = pods.iter().all(|pod| !call.progress.returned.contains(&pod.id));
         if is_new && pods.iter().any(|pod| nodes.iter().any(|node| node.id == pod.id)) {
@@ -36,7 +37,8 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
         it.keys().is_some_and(|keys| keys > 0) && !it.has_aof() && !call.progress.saved.contains(&it.id)
     });
     let arguments = sets.iter().map(|((namespace, name), Range { start, end })| {
-        let (name, namespace) = (quote_for_shell(name), quote_for_shell(namespace));
+        let name = quote_for_shell(name);
+        let namespace = quote_for_shell(namespace);
         format!("{name} --namespace {namespace} --current-replicas {start} --replicas {end}")
     });
     Finding::default()
@@ -96,11 +98,13 @@ pub(super) fn can_replace(call: &Call<'_>, node: &Member) -> bool {
 /// If the shard of a node is not known, its pod goes to the primary with the fewest replicas.
 pub(super) fn attach(call: &Call<'_>) -> Finding {
     let view = call.view;
-    let (mut primaries, mut pods) = (Vec::<&Member>::new(), Vec::new());
+    let mut primaries = Vec::<&Member>::new();
+    let mut pods = Vec::new();
     for node in call.nodes(0) {
         let outside = find_successor_in_pod(view, node).filter(|id| view.member(*id).is_none());
         let Some(pod) = outside.and_then(|id| view.pod_of_server(id)) else { continue };
-        let (pod, candidates) = (quote_for_shell(pod.name).into_owned(), call.find_running_primaries(node));
+        let pod = quote_for_shell(pod.name).into_owned();
+        let candidates = call.find_running_primaries(node);
         let primary = candidates.into_iter().min_by_key(|primary| {
             let added = primaries.iter().filter(|other| other.id == primary.id).count();
             added + view.followers(primary.id).filter(|replica| replica.is_up()).count()

@@ -15,7 +15,8 @@ const WITHOUT_ELECTION: Request = Request { skips_election: true, ..Request::PLA
 /// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` is what the step itself implies.
 fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Finding {
     let view = call.view;
-    let (mut primaries, mut options) = (Vec::new(), Vec::new());
+    let mut primaries = Vec::new();
+    let mut options = Vec::new();
     for replica in replicas {
         let owner = find_root(view, replica).filter(|root| root.owns_slots());
         let primary = call.nodes(1).first().copied().or(owner).or_else(|| view.primary_of(replica));
@@ -72,7 +73,9 @@ fn find_best_replica<'a>(primary: &Member, view: &'a ClusterView) -> Option<&'a 
 
 pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
     let view = call.view;
-    let (mut replicas, mut waiting, mut lone) = (Vec::new(), Vec::new(), Vec::new());
+    let mut replicas = Vec::new();
+    let mut waiting = Vec::new();
+    let mut lone = Vec::new();
     for primary in call.nodes(0) {
         // A server that refuses the login has no dead host.
         if let Some(replica) = find_best_replica(primary, view)
@@ -168,7 +171,8 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
 
 /// Whether a replica is silent on the host or in the zone that the person gives up.
 fn is_in_dead_place(call: &Call<'_>, replica: &Member) -> bool {
-    let (view, host) = (call.view, find_host(call.view, replica));
+    let view = call.view;
+    let host = find_host(call.view, replica);
     let is_there = |node: &Member| host.is_some() && find_host(view, node) == host;
     let is_dead_host = call.nodes(0).into_iter().any(is_there)
         && !view.members.iter().any(|node| node.is_up() && is_there(node));

@@ -70,7 +70,9 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
 /// The arguments are the nodes without slots of their own, the silent owners, the losers of split brains, and the checks whose
 /// steps come in between.
 pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
-    let (view, single, owners) = (call.view, rejoin(call), call.nodes(1));
+    let view = call.view;
+    let single = rejoin(call);
+    let owners = call.nodes(1);
     let list = |roles: &Finding, role| {
         roles.nodes_with_role(role).iter().filter_map(|id| view.member(*id)).collect_vec()
     };

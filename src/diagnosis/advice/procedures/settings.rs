@@ -9,7 +9,8 @@ use rce_cluster::model::finding::{Finding, role};
 /// The arguments are the setting, its value or one for each node, and the nodes.
 pub(super) fn change_setting(call: &Call<'_>) -> Finding {
     let all_values = call.words(1);
-    let (mut nodes, mut values) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut values = Vec::new();
     for (index, node) in call.nodes(2).into_iter().enumerate() {
         if call.view.is_running(node) {
             nodes.push(node);

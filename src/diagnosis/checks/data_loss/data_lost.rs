@@ -175,7 +175,8 @@ fn has_copied_loss(context: &Context<'_>, replica: &Member, loss: &DataLoss) -> 
 /// The finding for slots that went to other shards without their keys.
 fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let MovedLoss { slots, old_owner, old_label, old_shard, keys_before, keys_after, .. } = loss;
-    let (mut copies, mut emptied) = (Vec::new(), Vec::new());
+    let mut copies = Vec::new();
+    let mut emptied = Vec::new();
     for member in &context.view.members {
         // Without shard ids, the shard has another name now.
         let was_replica =

@@ -70,7 +70,8 @@ fn find_shards<'a>(context: &Context<'a>) -> Vec<FlushedShard<'a>> {
 
 fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<Finding> {
     let first = shards.iter().min_by_key(|shard| shard.flush.emptied_at)?;
-    let (place, owners) = (first.copies.place, shards.iter().map(|shard| shard.owner).collect_vec());
+    let place = first.copies.place;
+    let owners = shards.iter().map(|shard| shard.owner).collect_vec();
     let holders = shards.iter().flat_map(|shard| shard.copies.holders.iter().copied()).collect_vec();
     let (subject, emptied) = match owners[..] {
         [owner] => (Subject::node(owner), owner.to_string()),
@@ -137,7 +138,8 @@ fn with_writers(
     (setting, off): (&str, &str),
 ) -> Finding {
     let since_flush = context.view.polled_at.seconds_since(flush.held_until);
-    let (mut writers, mut values) = (Vec::new(), Vec::new());
+    let mut writers = Vec::new();
+    let mut values = Vec::new();
     for holder in holders {
         let value = match (holder.setting(setting), setting_before_change(context, holder.id, setting)) {
             (Some(now), Seen { value, age }) if now == off && age < since_flush => Some(value),

@@ -67,7 +67,8 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     nodes.dedup_by_key(|node| node.id);
     let mut holders: BTreeMap<&'static str, Vec<&Member>> = BTreeMap::new();
     let mut stakes = Vec::new();
-    let (cache, emptied) = (&context.cache, finding.nodes_with_role(role::LOST_KEYS));
+    let cache = &context.cache;
+    let emptied = finding.nodes_with_role(role::LOST_KEYS);
     for &node in &nodes {
         let mut roles = cache.copy_roles.get_or_init(node.id, || list_roles(context, node));
         if emptied.contains(&node.id) {

@@ -36,7 +36,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .replying_primaries()
         .filter_map(|node| find_keys_of_unassigned_slots(context, node))
         .collect();
-    let (mut unconfirmed, mut has_count) = (None, false);
+    let mut unconfirmed = None;
+    let mut has_count = false;
     for (id, orphans) in &context.history.orphaned_keys {
         let Some(member) = context.view.member(*id).filter(|member| member.is_primary()) else { continue };
         has_count = true;
@@ -76,7 +77,8 @@ fn describe_count_error(node: Node<'_>) -> Option<String> {
 /// The finding for keys of a primary in slots that no node owns. If several nodes have such keys, only the one with most gets
 /// the slots: the keys of the others are then found as those of another owner.
 fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
-    let (view, id) = (context.view, node.member.id);
+    let view = context.view;
+    let id = node.member.id;
     let held = SlotSet::with_keys(&node.snapshot.slot_key_counts).non_empty()?;
     let rows = view.node_tables.iter().flat_map(|entry| &entry.table.rows);
     // An owner that only some nodes know may come back, and two owners of a slot would delete the keys of one.
@@ -110,7 +112,8 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
 
 /// The finding for keys of a primary in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
 fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
-    let (keys, found_in) = (orphans.keys, &orphans.slots);
+    let keys = orphans.keys;
+    let found_in = &orphans.slots;
     let mut primaries = context.view.primaries().filter(|other| other.id != member.id);
     let headline = format!(
         "{} on {member}: it neither owns nor imports {}.",

@@ -43,7 +43,8 @@ pub(in crate::checks) fn replicas_for_handover<'a>(
     context: &Context<'a>,
     primary: &Member,
 ) -> impl Iterator<Item = &'a Member> {
-    let (view, migrations) = (context.view, &context.history.migrations);
+    let view = context.view;
+    let migrations = &context.history.migrations;
     let replicas = failover_candidates(view, primary).filter(|replica| {
         find_handover_obstacle(view, replica, migrations, find_lag(context, replica)).is_none()
             && find_promotion_blocker(view, replica).is_none()
@@ -122,7 +123,8 @@ pub(in crate::checks) fn describe_incompatible_versions(
     replica: Node<'_>,
     primary: Node<'_>,
 ) -> Option<String> {
-    let (own, newer) = (replica.version()?, primary.version()?);
+    let own = replica.version()?;
+    let newer = primary.version()?;
     let (product, number) = parse_release(&own)?;
     let (primary_product, primary_number) = parse_release(&newer)?;
     let is_incompatible = product != primary_product || number < primary_number;

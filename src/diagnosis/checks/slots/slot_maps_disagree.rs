@@ -90,7 +90,8 @@ fn build_finding(
     deviating: Vec<&Member>,
     slots: SlotSet,
 ) -> Finding {
-    let (usual, different) = (owners_of(context, reference, &slots), owners_of(context, table, &slots));
+    let usual = owners_of(context, reference, &slots);
+    let different = owners_of(context, table, &slots);
     let count = format_count(slots.len(), "slot");
     let headline = format!("Slot maps differ on {}, in {count}.", join_first(&deviating, 1));
     let details = format!(

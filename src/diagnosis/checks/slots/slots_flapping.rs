@@ -96,7 +96,8 @@ fn build_finding(
 ) -> Option<Finding> {
     let slots = owner.slots.intersection(repeated).non_empty()?;
     let gaps = gaps.iter().copied().filter(|gap| !gap.slots.is_disjoint(&slots)).collect_vec();
-    let (first, last) = (gaps.first()?, gaps.last()?);
+    let first = gaps.first()?;
+    let last = gaps.last()?;
     let total = gaps.iter().map(|gap| gap.seconds).sum();
 
     let (which, details) = if slots.ranges().len() == 1 {

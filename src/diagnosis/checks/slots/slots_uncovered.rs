@@ -158,7 +158,8 @@ fn start_finding(
     owner: Option<&Member>,
     why: &str,
 ) -> Finding {
-    let (count, share) = (slots.len(), slots.share());
+    let count = slots.len();
+    let share = slots.share();
     let noun = if count == 1 { "slot" } else { "slots" };
     // Another node has the label of an owner that is gone.
     let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());

@@ -7,7 +7,8 @@ use rce_trackers::data_loss::KeptKeys;
 
 /// Adds a finding for each node with such keys, unless it has one. Returns why it is unknown whether another node has some.
 pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -> Option<String> {
-    let (view, mut why_unknown) = (context.view, None);
+    let view = context.view;
+    let mut why_unknown = None;
     for (id, kept) in list_kept_keys(context) {
         let Some(member) = view.member(*id) else { continue };
         if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) {

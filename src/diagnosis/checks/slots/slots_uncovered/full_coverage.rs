@@ -24,7 +24,8 @@ pub(super) fn add_roles(
             .next()
             .is_some()
     });
-    let (mut refusing, mut relaxed) = (Vec::new(), Vec::new());
+    let mut refusing = Vec::new();
+    let mut relaxed = Vec::new();
     for node in context.view.members.iter().filter(|node| node.is_up()) {
         if node.setting(SETTING) == Some("no") {
             if was_turned_off_in_outage(context, node, silent) {

@@ -80,7 +80,9 @@ fn find_smallest_primary(view: &ClusterView) -> Option<&Member> {
 /// The primaries that owned unassigned slots before, each with these slots: as an earlier poll showed, or as some node table
 /// still shows.
 fn find_former_owners<'a>(context: &Context<'a>, slots: &SlotSet) -> Vec<(&'a Member, SlotSet)> {
-    let (view, mut remaining, mut owners) = (context.view, slots.clone(), Vec::new());
+    let view = context.view;
+    let mut remaining = slots.clone();
+    let mut owners = Vec::new();
     for node in context.replying_primaries() {
         let mut former = SlotSet::union_of(view.peer_rows(node.member.id).map(|(_, row)| &row.slots));
         if let Seen { value, .. } = last_owned_slots(context, node.member.id) {
