@@ -65,6 +65,7 @@ impl<'a> Causes<'a> {
             if findings.is_empty() {
                 continue;
             }
+
             carriers.extend(findings.iter().filter(|it| it.carries_group).map(|it| (check_result, it)));
             let guarded = findings.iter().filter(|finding| finding.guards_last_copy);
             firing.push(FiringCheck {
@@ -74,6 +75,7 @@ impl<'a> Causes<'a> {
                 guarded_nodes: guarded.flat_map(|finding| list_guarded_nodes(finding, view)).collect(),
             });
         }
+
         firing.sort_by_key(|check| check.check_result.position());
         Self { view, firing, carriers }
     }
@@ -126,6 +128,7 @@ impl<'a> Causes<'a> {
         if is_never_withheld(check_result, finding) {
             return steps;
         }
+
         let withheld = self.find_withheld_operations(&steps, check_result);
         let mut safe = Vec::new();
         for marked in steps {
@@ -133,6 +136,7 @@ impl<'a> Causes<'a> {
                 safe.push(marked);
                 continue;
             };
+
             let text = format!(
                 "Follow [{code}]({code}.md) first. A step is left out here, because it can delete the last copy of some keys. \
                  The runbook has that step."
@@ -141,6 +145,7 @@ impl<'a> Causes<'a> {
                 safe.push(MarkedStep::new(Step { text, commands: Vec::new() }, marked.operation));
             }
         }
+
         safe
     }
 
@@ -195,6 +200,7 @@ impl<'a> Causes<'a> {
             if let Some(carrier) = self.find_carrier(root.1) {
                 return carrier;
             }
+
             let shard = root.1.subject.shard_in(self.view);
             let rank =
                 |other: &&Finding| (other.subject.shard_in(self.view) != shard, !other.guards_last_copy);
@@ -235,6 +241,7 @@ impl<'a> Causes<'a> {
         if let Some((carrier, _)) = self.find_carrier(finding) {
             return (!finding.carries_group).then_some(carrier);
         }
+
         let shard = shard_of(finding, self.view);
         for other in
             self.firing.iter().filter(|other| other.check_result.check.code != check_result.check.code)
@@ -269,6 +276,7 @@ impl<'a> Causes<'a> {
             .into_iter()
             .map(|cause| RootCause { check_result: cause.check_result, consequences: Vec::new() })
             .collect();
+
         for effect in effects {
             let code = self.find_root_cause(effect).check_result.check.code;
             let cause = causes.iter_mut().find(|cause| cause.check_result.check.code == code);

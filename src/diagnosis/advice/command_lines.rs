@@ -75,6 +75,7 @@ impl CommandWriter<'_> {
         let limit_words = if words.first() == Some(&"timeout") { 2.min(words.len()) } else { 0 };
         let (limit, call) = words.split_at(limit_words);
         let limit = if self.reader == Reader::Program { limit } else { &[] };
+
         let mut commands = Vec::new();
         for index in 0..placeholders::count_repetitions(&words, self.roles, self.view) {
             let is_repair = matches!(call, [EXPORTER, "repair", ..]);
@@ -90,6 +91,7 @@ impl CommandWriter<'_> {
                 [REDIS_CLI, arguments @ ..] => self.write_redis_cli(arguments, index),
                 _ => (self.fill_in(call, index), None),
             };
+
             let line = join([self.fill_in(limit, index), call]);
             let comment = match sends.as_deref() {
                 Some(REWRITE) if index == 0 => {
@@ -100,6 +102,7 @@ impl CommandWriter<'_> {
             };
             commands.push(Command { shell: ShellCommand { line, comment }, sends, is_repair, call: repair });
         }
+
         self.join_calls(commands)
     }
 
@@ -120,11 +123,13 @@ impl CommandWriter<'_> {
                 None => batches.push((command, Vec::from_iter(call))),
             }
         }
+
         for (command, calls) in batches.iter_mut().filter(|(_, calls)| calls.len() > 1) {
             let Some(call) = Repair::join(calls) else { continue };
             command.shell.line = self.complete_repair(call.to_command_line(), true);
             command.call = Some(call);
         }
+
         batches.into_iter().map(|(command, _)| command).collect()
     }
 
@@ -161,12 +166,14 @@ impl CommandWriter<'_> {
                 _ => break,
             };
         }
+
         let connection = self.fill_in(&arguments[..arguments.len() - command.len()], index);
         let command = self.fill_in(command, index);
         let (connection, tls) = match connection.strip_prefix(&format!("-h {SOCKET}")) {
             Some(path) => (format!("-s {}", path.replace(&format!(" -p {SOCKET}"), "")), String::new()),
             None => (connection, self.view.redis_cli_options()),
         };
+
         let user = self.view.operator.write_user_option();
         let line = join([self.start(REDIS_CLI) + &tls, user, connection, command.clone()]);
         (line, Some(command))
@@ -179,6 +186,7 @@ impl CommandWriter<'_> {
             [before @ .., role::SEED] => (before, ""),
             _ => return join([self.start(EXPORTER), self.fill_in(arguments, index)]),
         };
+
         let cluster = self.view.operator.write_configuration_options();
         let login = self.view.operator.login_options.clone();
         let cluster =
@@ -218,6 +226,7 @@ impl CommandWriter<'_> {
             let separator = option.map_or(" ".to_owned(), |option| format!(" {option} "));
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
+
         // Only the Service leads to a pod that is not in the cluster.
         if arguments.contains(&role::POD) {
             words.push(self.write_lasting_seeds());
@@ -262,6 +271,7 @@ impl CommandWriter<'_> {
         let awaited = word.strip_suffix("_NAME");
         let role =
             if word == "ADDRESS" { role::NODE } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
+
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
         let members = match list {
@@ -276,6 +286,7 @@ impl CommandWriter<'_> {
             };
             nodes.push((name, member.is_up()));
         }
+
         if list.is_none() {
             nodes = Vec::from_iter(nodes.get(index).or(nodes.last()).cloned());
         }

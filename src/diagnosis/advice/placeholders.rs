@@ -94,11 +94,13 @@ fn format_as_code(word: &str, finding: &Finding, view: &ClusterView, limit: usiz
     for value in &mut values {
         *value = to_code(value);
     }
+
     for member in find_nodes(word, finding, view) {
         let name = view.host_name(member).map(|name| format!(" ({})", to_code(name)));
         let address = member.find_new_address().map_or_else(|| member.label.to_string(), Target::to_string);
         values.push(to_code(&address) + &name.unwrap_or_default());
     }
+
     values.dedup();
     (!values.is_empty()).then(|| join_first(values, limit))
 }
@@ -182,6 +184,7 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
             return words.clone();
         }
     }
+
     let Some(field) = NODE_FIELDS.into_iter().find(|field| word.ends_with(field)) else { return Vec::new() };
     let role = match word.strip_suffix(field).unwrap_or_default() {
         // `ID` alone is a part of commands, and the reader fills in the others.
@@ -192,6 +195,7 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
             None => return Vec::new(),
         },
     };
+
     match find_servers(role, finding) {
         [] => {
             let nodes = find_nodes(role, finding, view).into_iter();

@@ -56,6 +56,7 @@ pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, re
             commands.push(ShellCommand { line, comment: String::new() });
         }
     }
+
     Step {
         text: format!("Keep {} {KEEP_POD_STOPPED}", placeholders::fill_in_text(role, finding, view)),
         commands,
@@ -75,6 +76,7 @@ fn describe_place(action: &HostAction, view: &ClusterView) -> String {
     let members = action.nodes.iter().map(|label| view.member_by_label(label));
     let pods: Option<Vec<_>> = members.map(|member| view.pod_of(member?)).collect();
     let pods = pods.unwrap_or_default();
+
     match pods.iter().map(|pod| pod.namespace).all_equal_value() {
         Ok(namespace) => {
             let noun = if pods.len() == 1 { "pod" } else { "pods" };

@@ -105,6 +105,7 @@ impl Procedure {
             }
             _ => return StepEffect::default(),
         };
+
         let read_word = |position| shlex::split(call.words(position).first()?)?.pop();
         let setting = if kind == EffectKind::Setting { read_word(0).zip(read_word(1)) } else { None };
         StepEffect { kind, nodes, holders, setting, files: Vec::new() }
@@ -182,6 +183,7 @@ impl Progress {
                 view.owners().filter(|owner| owner.is_up()).partition(|owner| owner.was_promoted());
             return if promoted.is_empty() { others } else { promoted };
         };
+
         let successor = view.followers(owner.id).find(|replica| self.promoted.contains(&replica.id));
         vec![successor.or_else(|| find_winner(view, owner)).unwrap_or(owner)]
     }

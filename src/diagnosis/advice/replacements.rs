@@ -50,6 +50,7 @@ pub(super) fn add_once(steps: &mut Vec<MarkedStep>, new: MarkedStep) {
         steps.push(new);
         return;
     };
+
     for command in new.step.commands {
         if !known.step.commands.contains(&command) {
             known.step.commands.push(command);

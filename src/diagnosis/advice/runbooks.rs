@@ -29,6 +29,7 @@ pub fn write_runbook(check: &Check) -> String {
          section has only the steps that are the same in every cluster.\n\n",
         check.runbook_without_templates()
     );
+
     // The first line introduces the templates.
     let (_, templates) = check.step_templates().trim_start().split_once('\n').unwrap_or_default();
     for (index, section) in templates.split("\n### ").enumerate() {
@@ -41,6 +42,7 @@ pub fn write_runbook(check: &Check) -> String {
             page += &format!("### {situation}\n\n");
         }
         page += &write_description(text, has_heading);
+
         let steps = find_section(templates, situation).steps;
         let list: Option<String> =
             steps.iter().zip(1..).map(|(step, number)| write_step(step, number)).collect();
@@ -78,6 +80,7 @@ fn write_description(section: &str, has_heading: bool) -> String {
             let is_prose = !paragraph.starts_with(['-', '|']);
             kept = sentences.into_iter().take_while(|it| is_prose && !has_placeholder(it)).collect();
         }
+
         if !kept.is_empty() {
             text += &format!("{}\n\n", kept.trim_end());
         }
@@ -90,10 +93,12 @@ fn write_step(step: &StepTemplate<'_>, number: usize) -> Option<String> {
     let needs_other_steps =
         step.call.is_some() || step.reconnects_nodes || step.needs_quorum || step.keeps_stopped.is_some();
     let is_conditional = step.is_for_pods || step.ends_list || step.endangers != Endangered::Nothing;
+
     let host = step.host.map(|host| format!(" *({host})*")).unwrap_or_default();
     let mut text = format!("{number}. {}\n", write_nouns(&format!("{}{host}", step.text)));
     let commands = step.commands.iter().map(|line| format!("   $ {line}\n")).join("");
     let commands = commands.replace("-h ANY_HOST -p ANY_PORT", "-h HOST -p PORT");
+
     if needs_other_steps
         || is_conditional
         || has_placeholder(&text)
@@ -101,6 +106,7 @@ fn write_step(step: &StepTemplate<'_>, number: usize) -> Option<String> {
     {
         return None;
     }
+
     if !commands.is_empty() {
         text += &format!("   ```console\n{commands}   ```\n");
     }

@@ -79,10 +79,12 @@ impl<'a> StepList<'a> {
         let is_set_back = |step: &StepTemplate<'_>| step.outlasts_finding && step.calls(CHANGE_SETTING);
         self.skips_settings =
             templates.len() > 1 && templates.iter().any(is_set_back) && lacks_config_set(&self.view.facts);
+
         for (position, template) in templates.iter().enumerate() {
             self.operation = position;
             let first = self.steps.len();
             self.add(template, self.finding, "");
+
             if let Some(server) = template.keeps_stopped
                 && self.steps.len() > first
                 && self.view.has_pods()
@@ -103,6 +105,7 @@ impl<'a> StepList<'a> {
         missing
             .retain(|node| !node.owns_slots() || view.followers(node.id).any(|it| promoted.contains(&it.id)));
         missing.sort_by_key(|node| &node.label);
+
         self.progress.returned.retain(|id| missing.iter().all(|node| node.id != *id));
         self.steps.clear();
         self.has_ended = false;
@@ -116,12 +119,14 @@ impl<'a> StepList<'a> {
         if self.has_ended || is_skipped || placeholders::lacks_a_node(template.text, roles) {
             return;
         }
+
         let has_nodes_in_command = template.action.is_none() && !template.commands.is_empty();
         let limit = if has_nodes_in_command { placeholders::MAX_NAMED_NODES } else { usize::MAX };
         let mut text = placeholders::fill_in_short_text(template.text, roles, self.view, limit);
         if template.takes_reason {
             text = format!("{text} {reason}").trim().to_owned();
         }
+
         let Some(call) = &template.call else {
             self.add_single(template, text, roles);
             return;
@@ -132,6 +137,7 @@ impl<'a> StepList<'a> {
             self.first_dangerous.get_or_insert(self.operation);
         }
         self.save_first(template, &endangered);
+
         let first = self.steps.len();
         self.call(call.name, &call.arguments, roles, &text);
         for step in &mut self.steps[first..] {
@@ -151,6 +157,7 @@ impl<'a> StepList<'a> {
         let start = self.steps.len();
         let effect = procedure.find_effect(&call, &roles);
         let nodes = Vec::from_iter(call.nodes(0).iter().map(|node| node.id));
+
         for template in procedure.steps() {
             let mut effect = effect.clone();
             let mut stakes = None;
@@ -166,12 +173,14 @@ impl<'a> StepList<'a> {
                     stakes = describe_stakes(&named, self.finding, self.view);
                 }
             }
+
             let first = self.steps.len();
             self.add(template, &roles, stakes.as_deref().unwrap_or(reason));
             for step in &mut self.steps[first..] {
                 mark_step(step, procedure.name, &effect);
             }
         }
+
         if !self.has_ended {
             self.progress.record(name, &nodes, &roles);
         }
@@ -205,9 +214,11 @@ impl<'a> StepList<'a> {
         {
             self.first_dangerous.get_or_insert(self.operation);
         }
+
         let mut marked = MarkedStep::new(Step { text, commands: Vec::new() }, self.operation);
         marked.endangered = endangered.iter().map(|node| node.id).collect();
         marked.outlasts_finding = template.outlasts_finding;
+
         let had_commands = !commands.is_empty();
         let calls = Vec::from_iter(commands.iter().filter_map(|command| command.call.clone()));
         let replaced = replacements::replace_refused(&marked, commands, self.view);
@@ -217,16 +228,19 @@ impl<'a> StepList<'a> {
             }
             return;
         }
+
         marked.step.commands = replaced.commands;
         marked.calls = calls;
         if template.is_choice && self.reader == Reader::Program {
             marked.step.commands.retain(|command| command.line.is_empty());
         }
+
         self.add_warnings(template);
         if template.moves_slots {
             self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
         }
         self.save_first(template, &endangered);
+
         marked.must_succeed = template.must_succeed;
         marked.action = template.action.map(|name| self.prepare_action(name, template, roles));
         if template.reconnects_nodes
@@ -239,6 +253,7 @@ impl<'a> StepList<'a> {
         if self.view.has_pods() {
             pods::name_pods(&mut marked, self.view);
         }
+
         self.has_ended = template.ends_list;
         self.steps.push(marked);
     }
@@ -271,6 +286,7 @@ impl<'a> StepList<'a> {
         if commands.is_empty() && !template.commands.is_empty() {
             return None;
         }
+
         if let Some(host) = template.host {
             let comment = placeholders::fill_in_text(host, roles, self.view).replace('`', "");
             let shell = ShellCommand { line: String::new(), comment };
@@ -291,6 +307,7 @@ impl<'a> StepList<'a> {
         if nodes.is_empty() {
             nodes = placeholders::find_named_nodes(step.text, roles, self.view);
         }
+
         let effect = ActionEffect::from_name(name);
         if matches!(effect, ActionEffect::BringsBack | ActionEffect::MayStart) {
             let returning = Finding::default().with_nodes(RETURNING, nodes.iter().copied());
@@ -299,6 +316,7 @@ impl<'a> StepList<'a> {
                 self.call(FIND_MISSING_PODS, &[RETURNING], &returning, "");
             }
         }
+
         if effect == ActionEffect::BringsBack {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));
         }
@@ -346,6 +364,7 @@ impl<'a> StepList<'a> {
         if nodes.is_empty() {
             return;
         }
+
         let roles = Finding::default().with_nodes(role::UNSAVED, nodes);
         self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
     }

@@ -53,9 +53,11 @@ pub(super) fn build_steps(
     if let Some(roles) = find_group_roles(finding) {
         return build_steps(&NODE_FAILED, &roles, view, reader);
     }
+
     let mut list = StepList::new(check, finding, view, reader);
     list.add_all(&find_section(check, finding.situation).steps);
     list.offer_restore();
+
     let mut steps = list.steps;
     if view.is_pasted && (steps.is_empty() || list.first_dangerous.is_some()) {
         steps.retain(|step| list.first_dangerous.is_none_or(|first| step.operation < first));
@@ -74,12 +76,14 @@ pub(super) fn build_last_resort(
     if view.is_pasted {
         return None;
     }
+
     if let Some(roles) = find_group_roles(finding) {
         let steps = build_steps(&NODE_FAILED, &roles, view, reader);
         let holds = steps.iter().filter(|step| step.effect.kind == EffectKind::Hold);
         let holding = holds.flat_map(|step| &step.effect.holders).filter_map(|id| view.member(*id));
         return build_last_resort(&NODE_FAILED, &roles.with_nodes(role::HOLDING, holding), view, reader);
     }
+
     let section = find_section(check, finding.situation);
     let mut list = StepList::new(check, finding, view, reader);
     let text = if let Some((condition, templates)) = &section.last_resort {
@@ -93,6 +97,7 @@ pub(super) fn build_last_resort(
         list.call(REPLACE, &[role::GONE], &roles, "");
         placeholders::fill_in_text(IF_NODE_STAYS_AWAY, &roles, view)
     };
+
     (!list.steps.is_empty()).then_some(LastResort { text, steps: list.steps })
 }
 

@@ -118,6 +118,7 @@ impl<'a> StepTemplate<'a> {
             }
             step.text = before;
         }
+
         if let Some((before, host)) = step.text.strip_suffix(")*").and_then(|text| text.rsplit_once(" *(")) {
             step.text = before;
             step.host = Some(host);
@@ -145,8 +146,10 @@ pub(super) fn find_section<'a>(templates: &'a str, situation: &str) -> Section<'
     let (steps, last_resort) = lines.split_at(end);
     let paragraph = Vec::from_iter(last_resort.iter().copied().take_while(|line| !line.is_empty())).join(" ");
     let condition = paragraph.strip_prefix(LAST_RESORT).map(str::to_owned);
+
     let closing = section_lines(templates, "").skip_while(|line| !line.starts_with(AT_THE_END));
     let closing = Vec::from_iter(closing);
+
     let parse_list = |lines: &[&'a str]| parse_steps(lines.iter().chain(&closing).copied());
     Section {
         steps: parse_list(steps),

@@ -25,6 +25,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
             running.push(node);
         }
     }
+
     let (hiding, running): (Vec<_>, Vec<_>) =
         running.into_iter().partition(|node| may_hide_keys(node, call.view));
     Finding::default()

@@ -19,6 +19,7 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut nodes = call.nodes(0);
     nodes.retain(|node| !call.progress.returned.contains(&node.id));
+
     let mut removed = Vec::new();
     let mut sets = Vec::new();
     for (set, numbers, pods) in find_removed_pods(view) {
@@ -28,6 +29,7 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
             sets.push((set, numbers));
         }
     }
+
     // All pods of a StatefulSet have the same settings. Without an AOF, a primary returns with fewer keys than its replica has.
     let owners = removed.iter().filter(|node| node.owns_slots());
     let owners =
@@ -36,6 +38,7 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let copying = copying.filter(|it| {
         it.keys().is_some_and(|keys| keys > 0) && !it.has_aof() && !call.progress.saved.contains(&it.id)
     });
+
     let arguments = sets.iter().map(|((namespace, name), Range { start, end })| {
         let name = quote_for_shell(name);
         let namespace = quote_for_shell(namespace);
@@ -56,6 +59,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
     let is_missing = |node: &Member| {
         view.find_presence(node) == Presence::Silent && find_successor_in_pod(view, node).is_none()
     };
+
     let mut sets = BTreeMap::<StatefulSet<'_>, Vec<_>>::new();
     let mut unnamed = Vec::new();
     for node in &view.members {
@@ -66,6 +70,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
             None => unnamed.push(node),
         }
     }
+
     // DNS has no names for pods that are gone. If the others leave no gap, those without a name must be the last ones.
     if let Ok(pods) = sets.values_mut().exactly_one()
         && pods.iter().map(|(number, _)| *number).sorted().eq(0..pods.len())
@@ -74,6 +79,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
     {
         pods.extend((pods.len()..).zip(unnamed));
     }
+
     let mut removed = Vec::new();
     for (set, mut pods) in sets {
         let size = pods
@@ -103,6 +109,7 @@ pub(super) fn attach(call: &Call<'_>) -> Finding {
     for node in call.nodes(0) {
         let outside = find_successor_in_pod(view, node).filter(|id| view.member(*id).is_none());
         let Some(pod) = outside.and_then(|id| view.pod_of_server(id)) else { continue };
+
         let pod = quote_for_shell(pod.name).into_owned();
         let candidates = call.find_running_primaries(node);
         let primary = candidates.into_iter().min_by_key(|primary| {
@@ -116,6 +123,7 @@ pub(super) fn attach(call: &Call<'_>) -> Finding {
             pods.push(pod);
         }
     }
+
     call.name_nodes(role::RENEWED)
         .with_nodes("UNIQUE", call.nodes(0).into_iter().filter(|node| call.has_role(node, role::UNSAVED)))
         .with_nodes(role::PRIMARY, primaries)

@@ -20,6 +20,7 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
     for replica in replicas {
         let owner = find_root(view, replica).filter(|root| root.owns_slots());
         let primary = call.nodes(1).first().copied().or(owner).or_else(|| view.primary_of(replica));
+
         let mut request =
             Request { min_keys: replica.count_shard_keys().filter(|keys| *keys == 0), ..stated };
         if stated.is_gone {
@@ -32,9 +33,11 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
                 request.is_blocked = primary.is_up() || primary.is_busy();
             }
         }
+
         options.push(request.to_flags().join(" "));
         primaries.extend(primary);
     }
+
     if primaries.len() < replicas.len() {
         primaries.clear();
     }
@@ -126,6 +129,7 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     let live =
         view.members.iter().filter(|it| it.is_up() && it.is_primary() && view.find_presence(it) == Connected);
     let heir = live.min_by_key(|node| (node.slots.is_empty(), node.slots.len()));
+
     let mut abandoned = Vec::new();
     let mut chosen = Vec::new();
     let mut lost = Vec::new();
@@ -158,6 +162,7 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
             }
         }
     }
+
     let list_slots = |owners: &[&Member]| owners.iter().map(|gone| gone.slots.to_argument()).collect();
     name_promotions(call, &chosen, GONE)
         .with_nodes(role::ABANDONED, abandoned)

@@ -17,11 +17,13 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     nodes.retain(|node| !node.has_failed_to_save() && call.has_role(node, role::FAILED_SAVE));
     nodes.extend(running);
     nodes.retain(|node| !call.progress.repaired.contains(&node.id));
+
     let is_unchecked = |node: &&Member| {
         call.has_role(node, role::DOUBTFUL_DISK) && !call.progress.repaired.contains(&node.id)
     };
     let is_started = call.nodes(0).iter().any(is_unchecked);
     let unchecked = call.view.members.iter().filter(|node| is_started && is_unchecked(node));
+
     let is_saved = |it| call.view.find_presence(it) == CutOff && !call.has_role(it, role::LOST_KEYS);
     let roles = Finding::default().with_nodes(role::CUTOFF, nodes.iter().copied().filter(|it| is_saved(it)));
     roles.with_nodes(role::FAILING, nodes).with_nodes(role::UNCHECKED, unchecked)
@@ -50,6 +52,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     let (renewed, mut joining): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
     joining.retain(|node| node.has_its_address());
+
     // The files of a stopped node have all its keys. They are copied if it may have missed a deletion, which passes a hold.
     let is_copied = |node: &Member| {
         (call.has_role(node, role::MISSED_DELETION) || call.has_role(node, role::SAVED_IN_DOUBT))
@@ -59,6 +62,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     unsaved.retain(|node| {
         call.has_role(node, role::UNSAVED) && !call.progress.saved.contains(&node.id) && !is_copied(node)
     });
+
     let (rescued, holding) = pair_with_primaries(call, unsaved);
     Finding::default()
         .with_nodes(role::RESCUED, rescued)
@@ -107,6 +111,7 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
     for role in [role::SILENT, "UNRESPONSIVE", "REPLACEABLE"] {
         roles = roles.with_nodes(role, []);
     }
+
     let [silent, stopped] = [Silent, Stopped]
         .map(|it| call.nodes_that_are(&[it]).into_iter().filter(|node| !pods::can_replace(call, node)));
     let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
@@ -159,6 +164,7 @@ pub(super) fn replace(call: &Call<'_>) -> Finding {
         primaries
             .extend(running.min_by_key(|it| view.followers(it.id).filter(|replica| replica.is_up()).count()));
     }
+
     let mut holding = Vec::new();
     if !gone.is_empty() {
         holding.extend(call.progress.holding.iter().filter_map(|id| view.member(*id)));

@@ -17,12 +17,14 @@ pub(super) fn change_setting(call: &Call<'_>) -> Finding {
             values.extend(all_values.get(index).or(all_values.last()).cloned());
         }
     }
+
     let is_common = nodes.len() > 1 && values.iter().all_equal();
     let is_everywhere =
         is_common && nodes.len() == call.view.members.iter().filter(|node| node.is_up()).count();
     if is_common {
         values.truncate(1);
     }
+
     let mut changed = Vec::new();
     let mut several = Vec::new();
     let mut entry = None;

@@ -39,6 +39,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             std::cmp::Reverse(loss.keys_before),
         )
     });
+
     let first_poll = "the first poll does not show how many keys there were before";
     let moved = context.history.moved_losses.iter().map(|loss| build_move_finding(context, loss));
     let writes = context.view.members.iter().filter_map(|member| find_lost_writes(context, member));
@@ -62,6 +63,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
     let keys = owner.count_shard_keys();
     let copies = find_copies(context, owner, loss);
     let before = loss.keys_before;
+
     let (event, origin) = match loss.cause {
         LossCause::Failover(id) if owner.has_foreign_keys() => (
             format!("took over from {} before its first sync", context.label(id)),
@@ -72,6 +74,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         }
         LossCause::Restart => ("restarted without most of its keys".to_owned(), ""),
     };
+
     let now = keys.map_or_else(|| "does not reply now".to_owned(), |keys| format!("has {keys} now"));
     let (situation, advice) = match copies.first().map(|member| (member, member.keys())) {
         Some((member, Some(keys))) => (
@@ -87,6 +90,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
             "no other node of the shard has them, only files or a backup".to_owned(),
         ),
     };
+
     let headline = format!("Data lost: {owner} {event}.");
     let details = format!("{origin}It had {before} keys and {now}; {advice}.");
     let finding = Finding::new(Subject::node(owner), headline)
@@ -98,6 +102,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_evidence("seen_at", context.time(loss.seen_at))
         .with_evidence("may_have_them", describe_copies(&copies))
         .with_evidence("emptied", describe_emptied(context, owner, loss));
+
     let save_points = find_save_points(context, owner, loss);
     let saves = save_points != Some("");
     let emptied = context.view.followers(owner.id).filter(|replica| has_copied_loss(context, replica, loss));
@@ -123,6 +128,7 @@ fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
     if is_included || age > context.limits.failover_recent_seconds {
         return None;
     }
+
     let new = context.label(loss.new_primary);
     let headline = format!(
         "Data lost: at least {} to {old} {} gone ({}).",
@@ -133,6 +139,7 @@ fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
     let details = format!(
         "It accepted them as a primary while {new} did not receive them, and has copied that node since."
     );
+
     let finding = Finding::new(Subject::node(old), headline)
         .with_details(details)
         .with_evidence("writes_lost", Count(loss.commands))
@@ -140,6 +147,7 @@ fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
         .with_evidence("written_after", context.time(loss.after))
         .with_evidence("primary_until", context.time(loss.until))
         .with_evidence("seen_at", context.time(loss.seen_at));
+
     let [after, until] =
         [loss.after, loss.until].map(|at| context.view.wall_clock.to_wall_time(at).to_date_and_time().1);
     Some(
@@ -184,6 +192,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         if member.id != *old_owner && !was_replica {
             continue;
         }
+
         let is_orphaned = context.history.orphaned_keys.get(&member.id).is_some_and(|found| found.keys > 0);
         // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
         let has_no_link =
@@ -200,12 +209,14 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
             emptied.push(member);
         }
     }
+
     let advice = match copies.first() {
         None => format!("no node has them any more, only a backup or the last RDB file of {old_label}"),
         Some(member) => {
             format!("the files or memory of {member} may still have them: save them before it deletes them")
         }
     };
+
     let owners = context.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).collect_vec();
     let when = context.view.format_time(loss.held_until);
     let range =
@@ -217,6 +228,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let details = format!(
         "{target}There were {keys_before} keys at {when}, and {keys_after} after the move; {advice}."
     );
+
     Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, headline)
         .with_details(details)
         .with_evidence("keys_before", Count(*keys_before))
@@ -252,6 +264,7 @@ fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Ve
             copies.push(member);
         }
     }
+
     // Of the nodes that do not reply, one that may still run comes first, and then the one that left last.
     copies.sort_by_key(|node| {
         (context.view.is_stopped(node), seconds_since_last_reply(context, node.id).map(|age| age as u64))

@@ -15,6 +15,7 @@ pub(in crate::checks) fn slots_to_give_back(context: &Context<'_>, node: Node<'_
     let (own_rows, other_rows): (Vec<_>, Vec<_>) = rows.partition(|row| row.id == node.member.id);
     let mut own = held.union(&SlotSet::union_of(own_rows.iter().map(|row| &row.slots)));
     let mut open = unassigned.difference(&SlotSet::union_of(other_rows.iter().map(|row| &row.slots)));
+
     let mut held_by_others = SlotSet::new();
     for primary in context.replying_primaries() {
         let is_other = primary.index != node.index;
@@ -27,11 +28,13 @@ pub(in crate::checks) fn slots_to_give_back(context: &Context<'_>, node: Node<'_
             held_by_others = held_by_others.union(&SlotSet::with_keys(&primary.snapshot.slot_key_counts));
         }
     }
+
     for range in open.ranges().into_iter().map(|range| SlotSet::from_iter([range])) {
         if !range.is_disjoint(&held) && range.is_disjoint(&held_by_others) {
             own = own.union(&range);
         }
     }
+
     let free = open.difference(&held_by_others);
     (!held.is_disjoint(&free)).then(|| own.intersection(&free))
 }

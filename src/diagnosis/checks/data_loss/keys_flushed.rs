@@ -40,6 +40,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let calls = (place == Place::Aof).then_some(shard.flush.calls);
         (place, place.is_replica().then_some(shard.owner.id), calls)
     });
+
     let has_counts = context
         .replying_nodes()
         .any(|node| node.snapshot.command_stats.is_ok() && node.text("total_commands_processed").is_some());
@@ -64,6 +65,7 @@ fn find_shards<'a>(context: &Context<'a>) -> Vec<FlushedShard<'a>> {
             shards.push(FlushedShard { owner, flush, copies: Copies::find(context, owner, flush) });
         }
     }
+
     shards.sort_by_key(|shard| &shard.owner.label);
     shards
 }
@@ -77,6 +79,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
         [owner] => (Subject::node(owner), owner.to_string()),
         _ => (Subject::nodes(&owners), format!("{} primaries", owners.len())),
     };
+
     let keys = shards.iter().map(|shard| shard.flush.keys).fold(0, u64::saturating_add);
     let headline = format!(
         "Keys flushed: {} removed {} from {emptied}.",
@@ -84,6 +87,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
         format_count(keys, "key"),
     );
     let details = describe_place(place, &holders, keys);
+
     let finding = Finding::new(subject, headline)
         .with_details(details)
         .with_magnitude(keys as f64)
@@ -97,6 +101,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
             if place == Place::SilentReplica { role::SILENT } else { "HOLDER" },
             holders.iter().copied(),
         );
+
     Some(match place {
         Place::Replica | Place::SilentReplica => {
             finding.guarding_last_copy().with_nodes(role::WITHOUT_COPY, owners)
@@ -150,5 +155,6 @@ fn with_writers(
             values.push(value.map_or("VALUE".into(), quote_for_shell).into_owned());
         }
     }
+
     finding.with_nodes("WRITING", writers).with_words("OLD_VALUE", values)
 }

@@ -56,15 +56,18 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
         }
     }
+
     // The members are in one list that is sorted by label, so their addresses in memory have the same order.
     let position = |node: &&Member| std::ptr::from_ref(*node);
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
+
     let direct = nodes.iter().flat_map(|node| view.followers(node.id));
     let replicas = direct.flat_map(|replica| view.followers(replica.id).chain([replica]));
     nodes.extend(replicas.filter(|node| node.is_up() || is_started_later(context, node)).collect_vec());
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
+
     let mut holders: BTreeMap<&'static str, Vec<&Member>> = BTreeMap::new();
     let mut stakes = Vec::new();
     let cache = &context.cache;
@@ -83,6 +86,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             holders.entry(role).or_default().push(node);
         }
     }
+
     let finding = if stakes.is_empty() { finding } else { finding.with_words(role::STAKES, stakes) };
     holders.into_iter().fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
@@ -96,6 +100,7 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     } else if !node.is_up() && may_have_full_disk(context, node) {
         roles.push(role::DOUBTFUL_DISK);
     }
+
     // The winner may be down, so that no split brain is reported.
     let is_loser = node.is_up() && node.owns_slots() && find_winner(view, node).is_some();
     let starts_later = is_started_later(context, node);
@@ -151,6 +156,7 @@ fn may_have_full_disk(context: &Context<'_>, node: &Member) -> bool {
         && owner.has_its_address()
         && view.find_presence(owner) == Presence::Stopped
         && shard.iter().all(is_unseen);
+
     !view.is_pasted
         && node.has_its_address()
         && (has_ended_unseen || shard.iter().any(|other| has_failed_to_save(context, other)))
@@ -226,6 +232,7 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
     if has_seen_evidence(context, node) || has_missed_loss_of_slots(context, node) {
         return LastCopy::Probable;
     }
+
     match view.primary_of(node).and_then(|_| find_serving_node(context, node)) {
         None => judge_failed_primary(context, node),
         Some(primary) if primary.is_up() => judge_replica(context, node, primary),

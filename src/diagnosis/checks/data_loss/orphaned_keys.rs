@@ -36,6 +36,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .replying_primaries()
         .filter_map(|node| find_keys_of_unassigned_slots(context, node))
         .collect();
+
     let mut unconfirmed = None;
     let mut has_count = false;
     for (id, orphans) in &context.history.orphaned_keys {
@@ -53,6 +54,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             unconfirmed = Some(&member.label);
         }
     }
+
     let uncounted_replica = kept_by_replica::add_findings(context, &mut findings);
     CheckState::from_findings(findings)
         .or_unknown(context.replying_primaries().find_map(describe_count_error))
@@ -86,6 +88,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     let unassigned = view.coverage.unassigned.difference(&node.member.slots).difference(&claimed);
     let slots = held.intersection(&unassigned);
     let keys = node.snapshot.count_keys_in(&slots)?;
+
     // If two nodes have the same number of keys, the higher id wins.
     let has_more_keys = |other: Node<'_>| {
         other.snapshot.count_keys_in(&slots).is_some_and(|count| (count, other.member.id) > (keys, id))
@@ -93,6 +96,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     if context.replying_primaries().any(has_more_keys) {
         return None;
     }
+
     let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);
     let headline = format!("{} on {node}.", format_count(keys, "orphaned key"));
     let details = format!(
@@ -100,6 +104,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
         choose_form(keys, "its", "their"),
         choose_form(slots.len(), "slot", "slots")
     );
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(keys as f64)
@@ -129,6 +134,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_optional_evidence("found_in", found_in.non_empty())
         .with_word("ORPHANS", keys)
         .with_evidence("slots_have_owner", true);
+
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));
     }
@@ -139,6 +145,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
     if found_in.is_empty() {
         return Some(finding.in_situation("server_hides_the_keys"));
     }
+
     let has_owner = primaries.any(|other| !other.slots.is_disjoint(found_in));
     has_owner.then(|| finding.in_situation("another_node_owns_the_slots"))
 }

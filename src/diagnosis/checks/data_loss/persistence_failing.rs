@@ -57,6 +57,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if DISK_WRITES.iter().all(|write| node.text(write.status_field).is_none()) {
         return Unknown(format!("{node} does not report the status of its last save"));
     }
+
     let aof = node.text("aof_enabled") == Some("1");
     let is_recent = matches!(failed_save(context, node.member.id), Seen { age, .. } if age < MANUAL_SAVE_AGE);
     let saves_rdb = node.setting("save") != Some("") || is_recent;
@@ -67,6 +68,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             failed.push(write.name);
         }
     }
+
     let mut long_save = LongSave::find(context, node);
     match long_save.as_ref().map(|save| save.feeds_other_node(context, node)) {
         Some(Some(true)) => long_save = None,
@@ -80,6 +82,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if failed.is_empty() && long_save.is_none() {
         return Clear;
     }
+
     let refuses = refuses_writes(node, &failed);
     let what = failed.join(" and the last ");
     let failure = format!(
@@ -96,6 +99,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         None if failed.len() > 1 => (format!("Persistence failing on {node}."), format!("The {failure}")),
         None => (format!("Persistence failing on {node}: the {failure}"), String::new()),
     };
+
     let saved = node.snapshot.last_saved_at();
     let needs_save = failed.contains(&"RDB save");
     // A new AOF replaces one that a failed write may have damaged.
@@ -111,6 +115,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
         .with_nodes("SAVING", needs_save.then_some(node.member))
         .with_nodes("REWRITING", needs_rewrite.then_some(node.member));
+
     match long_save {
         Some(save) => with_long_save(finding, node, &save, failed.is_empty()).into(),
         None => finding.into(),

@@ -73,11 +73,13 @@ pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &M
         }
     }
     candidates.indirect = find_indirect_replicas(context, primary);
+
     let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
     // The offsets prove more than the age of a link, which a restart resets.
     let is_newer = |old: &mut &Member| with_keys.iter().any(|other| is_better_copy(context.view, old, other));
     let newer = Vec::from_iter(with_old_keys.extract_if(.., is_newer));
     with_keys.extend(newer);
+
     for list in [with_keys, with_old_keys, without_votes, indirect] {
         *list = rank_replicas(context.view, list.iter().copied());
     }
@@ -89,6 +91,7 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
     let view = context.view;
     let mut followers: Vec<&Member> = view.followers(primary.id).collect();
     let direct = followers.len();
+
     let mut next = 0;
     while let Some(replica) = followers.get(next).copied() {
         next += 1;
@@ -98,6 +101,7 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
             }
         }
     }
+
     let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
     replying.filter(|member| member.count_shard_keys().is_some_and(|keys| keys > 0)).collect()
 }
@@ -127,6 +131,7 @@ pub(in crate::checks) fn describe_incompatible_versions(
     let newer = primary.version()?;
     let (product, number) = parse_release(&own)?;
     let (primary_product, primary_number) = parse_release(&newer)?;
+
     let is_incompatible = product != primary_product || number < primary_number;
     is_incompatible.then(|| format!("{own} on {replica}, {newer} on its primary {primary}"))
 }

@@ -13,6 +13,7 @@ pub(super) fn find_repeated_handovers(context: &Context<'_>, owner: &Member) -> 
         .filter_map(|it| Some((it.cluster_info()?.count_handover_requests(), it)));
     let replica =
         requests.filter(|(count, _)| *count > 0).max_by_key(|(count, _)| *count).map(|(_, replica)| replica);
+
     let headline = format!(
         "{} manual failovers have timed out since {} on {owner}.",
         failed.count,
@@ -23,6 +24,7 @@ pub(super) fn find_repeated_handovers(context: &Context<'_>, owner: &Member) -> 
         let why = link_down_reason(replica).map(|why| format!(", and {why}")).unwrap_or_default();
         details += &format!(" {replica} gets CLUSTER FAILOVER{why}.");
     }
+
     let finding = Finding::new(Subject::shard(&owner.shard), headline)
         .with_details(details)
         .in_situation("handovers_time_out")

@@ -38,16 +38,19 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let view = context.view;
     let Some(reference) = &view.reference_table else { return context.clear_only_with_majority([]) };
+
     let mut maps: BTreeMap<u64, BTreeMap<usize, &NodeTable>> = BTreeMap::new();
     for entry in &view.node_tables {
         let current = entry.reported_by.iter().filter(|index| !view.members[**index].has_outdated_table());
         let viewers = current.map(|index| (*index, &*entry.table));
         maps.entry(entry.table.slot_map_hash).or_default().extend(viewers);
     }
+
     let agreeing = maps.remove(&reference.slot_map_hash).map_or(0, |viewers| viewers.len());
     if agreeing == 0 && view.members.iter().any(Member::has_outdated_table) {
         return Unknown("most node tables have changed, and are not read again yet".to_owned());
     }
+
     let before = previous_differences(context);
     let mut findings = Vec::new();
     for viewers in maps.values().sorted_by_key(|viewers| viewers.keys().next()) {
@@ -62,6 +65,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             findings.push(build_finding(context, reference, agreeing, table, deviating, slots));
         }
     }
+
     context.clear_only_with_majority(findings)
 }
 
@@ -101,6 +105,7 @@ fn build_finding(
         join_names(&usual),
         format_count(agreeing, "other node")
     );
+
     let owners = reference.rows.iter().filter(|row| !row.slots.is_disjoint(&slots));
     let owners: Vec<&Member> = owners.filter_map(|row| context.view.member(row.id)).collect();
     let has_deleted_its_slots =
@@ -112,6 +117,7 @@ fn build_finding(
     } else {
         CUT_OFF_FROM_THE_OWNER
     };
+
     let finding = Finding::new(Subject::slots(slots.clone(), &deviating), headline)
         .with_details(details)
         .with_magnitude(slots.share())
@@ -152,6 +158,7 @@ fn owners_of(context: &Context<'_>, table: &NodeTable, slots: &SlotSet) -> Vec<(
         }
     }
     owners.sort_by(|a, b| a.0.cmp(&b.0));
+
     let nobody = slots.difference(&owned);
     if !nobody.is_empty() {
         owners.push(("nobody".to_owned(), EvidenceValue::Slots(nobody)));

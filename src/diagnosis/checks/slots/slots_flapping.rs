@@ -68,6 +68,7 @@ pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Du
     if gaps.len() < limit {
         return Clear.or_unknown(context.is_first_poll().then_some("the first poll shows no change"));
     }
+
     // `repeated[n]` has the slots with more than n gaps.
     let mut repeated = vec![SlotSet::new(); limit];
     for gap in &gaps {
@@ -76,6 +77,7 @@ pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Du
         }
         repeated[0] = repeated[0].union(&gap.slots);
     }
+
     let owners = context.view.voting_members().sorted_by_key(|owner| &owner.label);
     CheckState::from_findings(
         owners.filter_map(|owner| build_finding(context, owner, &repeated[limit - 1], &gaps)),
@@ -111,6 +113,7 @@ fn build_finding(
         format_seconds(context.view.polled_at.seconds_since(first.began_at)),
         format_seconds(total)
     );
+
     let mut finding = Finding::new(Subject::shard(&owner.shard), headline)
         .with_details(details)
         .with_magnitude(total)
@@ -120,6 +123,7 @@ fn build_finding(
         .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
         .with_evidence("last_at", context.time(last.began_at));
     finding.first_event_at = gaps.iter().map(|gap| gap.began_at).min();
+
     let mut restarts = list_restarts(context, &owner.shard);
     restarts.retain(|restart| gaps.iter().any(|gap| gap.overlaps(restart)));
     let mut others = gaps.clone();
@@ -147,16 +151,19 @@ fn add_reason(
         GapReason::ClusterDown => (situation::OWNER_IS_CUT_OFF, "reported cluster_state:fail"),
         GapReason::WritesPaused => (situation::WRITES_ARE_PAUSED, "had paused writes"),
     };
+
     let label = last.owner.as_ref().unwrap_or(&owner.label);
     let node = context.view.member_by_label(label).unwrap_or(owner);
     let alike = gaps.iter().filter(|gap| gap.reason == last.reason && gap.owner == last.owner).count();
     let share = if alike == count { "each".to_owned() } else { alike.to_string() };
     finding.summary += &format!(" In {share} of them, {label} {cause}.");
+
     if last.reason == GapReason::WritesPaused
         && let Some(handovers) = find_repeated_handovers(context, owner)
     {
         return Some(Finding { evidence: finding.evidence, magnitude: finding.magnitude, ..handovers });
     }
+
     let stall = find_stall_since(context, node.id, gaps.first()?.began_at);
     if let Some(stall) = stall {
         finding.summary += &format!(" {}.", stall.describe());

@@ -20,12 +20,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let Some(largest) = owners.iter().max_by_key(|owner| owner.slots.len()) else {
         return Unknown("no primary owns slots".to_owned());
     };
+
     let total: u32 = owners.iter().map(|owner| owner.slots.len()).sum();
     let mean = f64::from(total) / owners.len() as f64;
     let above = f64::from(largest.slots.len()) / mean - 1.0;
     if above <= context.limits.slots_imbalance_ratio {
         return Clear;
     }
+
     let headline = format!(
         "{} slots on {largest}, {:.0} % more than the mean of {mean:.0} over {} primaries.",
         largest.slots.len(),

@@ -28,6 +28,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if handovers.is_empty() {
         return gaps;
     }
+
     let others = gaps.findings().iter().filter(|gap| handovers.iter().all(|it| it.subject != gap.subject));
     CheckState::from_findings(handovers.iter().chain(others).cloned())
 }

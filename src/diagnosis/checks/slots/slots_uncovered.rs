@@ -89,6 +89,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if is_being_created(context) {
         return Unknown("the cluster is being created".to_owned());
     }
+
     let uncovered = confirmed_uncovered_slots(context).into_iter();
     let findings = uncovered.flat_map(|(reason, slots)| build_findings(context, reason, slots));
     CheckState::from_findings(findings).or_unknown(find_unconfirmed_silence(context))
@@ -140,6 +141,7 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
         findings.push(finding);
         slots = slots.difference(&owned);
     }
+
     if !slots.is_empty() {
         let mut finding = unassigned::build_finding(context, &slots);
         if context.view.members.len() == 1 {
@@ -165,6 +167,7 @@ fn start_finding(
     let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());
     let subject = Subject { shard, ..Subject::slots(slots.clone(), owner) };
     let failing = slots_failing_with(context, slots);
+
     let headline = match owner.filter(|owner| owner.owns_label && owner.announced_address.is_some()) {
         Some(owner) => format!("{count} {noun} uncovered ({:.1} %), in the shard of {owner}.", share * 100.0),
         None => format!("{count} {noun} uncovered ({:.1} %).", share * 100.0),
@@ -173,6 +176,7 @@ fn start_finding(
     if is_all_refused(context, slots) {
         details += &format!(" {ALL_REFUSED}.");
     }
+
     let finding = Finding::new(subject, headline).with_details(details).with_magnitude(share);
     let are_other_slots_refused = !failing.difference(slots).is_empty();
     full_coverage::add_roles(context, finding, owner, are_other_slots_refused)
@@ -195,6 +199,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
         .with_list("owners_that_reply", replying)
         .with_optional_evidence("owners_with_a_script", owner.is_busy().then(|| EvidenceValue::list([owner])))
         .with_optional_evidence("keys_held_by", unassigned::list_key_holders(context, slots));
+
     let effect = if is_all_refused(context, slots) {
         ALL_REFUSED.to_owned()
     } else if let Some(commands) = finding.impact.and_then(|impact| impact.commands) {
@@ -214,11 +219,13 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
         finding.title = Some(if has_replica { "Shard without a primary" } else { "Dead shard" });
     }
     let finding = replicas.add_evidence(finding);
+
     let restarts = find_failed_starts(context, owner);
     // Waiting does not help an owner that never finishes loading.
     if is_loading && let Some(restarts) = &restarts {
         return restarts.explain(context, finding);
     }
+
     let finding = finding.with_details(describe_last_work(context, owner));
     let finding = remedy::add_remedy(context, reason, owner, &replicas, finding);
     match restarts {
@@ -277,6 +284,7 @@ fn describe_replicas(context: &Context<'_>, owner: &Member, state: &str) -> Stri
     if let Some(winner) = find_winner(context.view, owner).filter(|it| owner.is_up() && !it.is_up()) {
         return format!("{winner}, which has replaced it, does not reply.");
     }
+
     let replicas = context.view.followers(owner.id).collect_vec();
     let outdated =
         replicas.iter().map(|replica| describe_outdated_epoch(context.view, replica)).collect_vec();
@@ -285,6 +293,7 @@ fn describe_replicas(context: &Context<'_>, owner: &Member, state: &str) -> Stri
     {
         return format!("Its replica {replica} is not elected ({why}).");
     }
+
     let is_shard_down =
         !owner.is_up() && replicas.iter().all(|replica| !replica.is_up() && replica.flagged_by > 0);
     match replicas[..] {

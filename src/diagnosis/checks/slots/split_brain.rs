@@ -48,6 +48,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if !members.iter().any(|member| member.claimed_slots().is_some()) {
         return Unknown("no primary reported its slots".to_owned());
     }
+
     let confirmed = context.history.slot_conflicts.lasting_for(context.limits.split_brain_polls as usize);
     let findings = confirmed.filter_map(|((one, other), slots, polls)| {
         let pair = (context.view.member(one)?, context.view.member(other)?);
@@ -70,6 +71,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     } else {
         "its writes since the split".to_owned()
     };
+
     // A node that came back without its data has nothing to save, but its files may contain the only copy.
     let is_empty = loser_keys == Some(0);
     let takes_writes = is_writable(loser);
@@ -82,6 +84,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
          epoch {} and epoch {}.",
         winner.config_epoch, loser.config_epoch
     );
+
     // Servers without shard ids: the promoted replica, which has the higher epoch, counts as a shard of its own.
     let subject =
         Subject { shard: Some(loser.shard.clone()), ..Subject::slots(slots.clone(), [winner, loser]) };
@@ -97,6 +100,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         .with_optional_evidence("loser_keys", loser_keys.map(Count))
         .with_optional_evidence("loser_takes_writes", takes_writes)
         .with_map("claimants", [winner, loser].map(|node| (node, describe_claimant(context, node))));
+
     let is_demoted = is_demoted(context, loser);
     // It may have been restarted without its keys, so its files are copied, too.
     let is_emptied = find_key_shortage(loser, winner) == Some(KeyShortage::Emptied);

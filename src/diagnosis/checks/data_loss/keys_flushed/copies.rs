@@ -62,6 +62,7 @@ impl<'a> Copies<'a> {
                 found.extend(find_place(context, member, flush).map(|place| (place, member)));
             }
         }
+
         found.sort_by_key(|(place, member)| (*place, member.id != owner.id, &member.label));
         let place = found.first().map_or(Place::Backup, |(place, _)| *place);
         let holders = found.into_iter().filter(|(other, _)| *other == place).map(|(_, member)| member);
@@ -79,6 +80,7 @@ fn find_place(context: &Context<'_>, member: &Member, flush: &Flush) -> Option<P
         let is_other = member.id != flush.node && member.announced_address.is_some();
         return (had_keys && is_other).then_some(Place::SilentReplica);
     };
+
     let since_flush = context.view.polled_at.seconds_since(flush.emptied_at);
     let was_cut_off = member.link().is_some_and(|link| {
         !link.up && link.down_seconds.is_none_or(|down| down as f64 + ROUNDING >= since_flush)
@@ -105,6 +107,7 @@ fn has_older_rdb_file(context: &Context<'_>, node: Node<'_>, flush: &Flush) -> b
     let has_save_points = node.setting("save").is_some_and(|points| !points.is_empty());
     // Each flushed key is a change, until the next save.
     let is_unsaved = node.snapshot.count_changes().is_some_and(|changes| !is_most_lost(flush.keys, changes));
+
     (has_saved || has_loaded)
         && is_unsaved
         && age + ROUNDING >= since_flush

@@ -27,6 +27,7 @@ pub(super) fn judge_replica(context: &Context<'_>, replica: &Member, primary: &M
     if primary.is_followed_by(replica) {
         return LastCopy::No;
     }
+
     let is_ahead = !primary.has_history_of(replica)
         && measure_own_writes(context, replica, primary).is_some_and(|bytes| bytes > 0);
     if is_ahead || has_missed_reported_loss(context, replica) {
@@ -49,6 +50,7 @@ pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> 
     {
         return true;
     }
+
     if node.is_up() {
         return false;
     }

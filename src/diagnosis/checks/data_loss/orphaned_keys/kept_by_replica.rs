@@ -41,6 +41,7 @@ fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u6
         choose_form(slots.len(), "the slot", "the slots"),
         format_count(keys_at_owners, "key")
     );
+
     let situation =
         if member.is_primary() { "another_node_owns_the_slots" } else { "replica_keeps_lost_keys" };
     Finding::new(Subject::node(member), headline)

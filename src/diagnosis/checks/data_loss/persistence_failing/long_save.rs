@@ -37,6 +37,7 @@ impl LongSave {
         let last = if is_rdb { "rdb_last_bgsave_time_sec" } else { "aof_last_rewrite_time_sec" };
         let seconds = node.unsigned(current)? as f64;
         let previous = node.unsigned(last).map(|seconds| seconds as f64);
+
         // The dataset may have been much smaller at the previous save, and that save may have hung, too.
         let used = node.amount("used_memory") as f64;
         let usual = previous.unwrap_or(0.0).min(MAX_USUAL_SECONDS.max(used / SLOW)).max(used / FAST);

@@ -67,11 +67,13 @@ impl Roles {
             situation::OWNER_IS_CUT_OFF => &[("ISOLATED", role::OWNER)],
             _ => &[],
         };
+
         // The votes for a promotion return only when the split brain has ended. The next list then judges this shard.
         let needs_votes = roles.iter().any(|(_, source)| *source == role::REPLICA);
         if needs_votes && !view.coverage.conflicting.is_empty() && !Votes::from_working(view).has_quorum() {
             return;
         }
+
         self.copy(
             finding,
             &[
@@ -81,6 +83,7 @@ impl Roles {
             ],
         );
         self.copy(finding, roles);
+
         // No failover ends this outage, so the other shards must not wait for it.
         let mut replicas = finding.nodes_with_role(role::OWNER).iter().flat_map(|id| view.followers(*id));
         let has_candidate = replicas.any(|replica| {
@@ -127,6 +130,7 @@ impl Roles {
             _ => role::JOINING,
         };
         self.add(role, &[node.id]);
+
         // While slots are uncovered, the last resort only serves them.
         if !is_owner && !can_wait {
             self.add(role::GONE, &[node.id]);
@@ -170,10 +174,12 @@ pub(super) fn assign_roles(
             roles.copy(finding, &[(role::ABANDONED, role::ABANDONED)]);
         }
     }
+
     roles.add_losers(view, nodes);
     for node in nodes {
         roles.add_node(context, node);
     }
+
     let finding = with_unsaved_nodes(context, roles.to_finding(view));
     let endangered = list_endangered(view, &finding);
     let checks = apart.map(str::to_owned).sorted().dedup().collect_vec();

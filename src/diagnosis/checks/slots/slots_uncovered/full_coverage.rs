@@ -24,6 +24,7 @@ pub(super) fn add_roles(
             .next()
             .is_some()
     });
+
     let mut refusing = Vec::new();
     let mut relaxed = Vec::new();
     for node in context.view.members.iter().filter(|node| node.is_up()) {

@@ -22,6 +22,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         choose_form(slots.len(), "this slot", "them"),
         format_count_with(without.len(), "node has", "nodes have")
     );
+
     let guide = without.iter().copied().find(|peer| peer.is_primary()).or(without.first().copied());
     start_finding(context, "owner_forgotten", slots, Some(owner), &why)
         .with_evidence("owner", label)

@@ -58,6 +58,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .collect();
     let best = replicas.iter().find(|replica| replica.has_the_keys());
     let copied: Vec<&Replica<'_>> = replicas.iter().filter(|replica| replica.has_copied_keys()).collect();
+
     let held = match last_keys(context, owner.id) {
         Seen { value, .. } if value > 0 || was_empty_at_failure(context, owner) => Some(value),
         Seen { .. } | NeverSeen => None,
@@ -65,6 +66,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
     let mut silent = replicas_of(context.view, owner).filter(|replica| !replica.is_up());
     let silent = silent.find(|replica| held != Some(0) && !was_empty_at_failure(context, replica));
     let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
+
     // Only a server that is in no cluster may be changed.
     let alone = context.view.non_members.iter().filter(|node| node.node_count == 1);
     let mut newcomers = alone.filter(|node| owner.replaced_by.is_none_or(|id| id == node.id)).collect_vec();
@@ -75,6 +77,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         && silent.is_none()
         && newcomers.iter().filter(|node| has_its_keys(node)).count() == 1;
     newcomers.retain(|node| !has_new_id || has_its_keys(node));
+
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {
         (Some(copy), _) if copy.link_up => format!(
             "replica {} has {}, copied from the node at the old address. If these are the keys of the primary, it has \
@@ -110,11 +113,13 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
             )
         }
     };
+
     let their = choose_form(slots.len(), "its", "their");
     let cause = match owner.replaced_by {
         Some(_) => format!("another node replies at the address of {their} primary"),
         None => format!("the nodes have lost the address of {their} primary"),
     };
+
     let old_address = replicas.iter().find_map(|replica| primary_address(replica.member));
     let with_keys = replicas.iter().filter(|replica| replica.has_the_keys());
     let situation = match (best, copied.first(), &held) {
@@ -125,6 +130,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         (None, None, _) if has_new_id => "owner_has_a_new_id",
         (None, None, _) => "owner_is_gone_with_the_keys",
     };
+
     let replica = best.or(copied.first().copied()).or(replicas.first());
     let finding = start_finding(context, "owner_gone", slots, Some(owner), &format!("{cause}; {advice}"))
         .with_evidence("owner", owner.id.to_string())
@@ -134,6 +140,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .with_map("replicas", replicas.iter().map(|replica| (replica.member, replica.describe_keys(context))))
         .with_list("replicas_with_keys", with_keys.map(|replica| replica.member))
         .with_list("replicas_with_copied_keys", copied.iter().map(|replica| replica.member));
+
     let finding = finding
         .with_servers("NEWCOMER", newcomers.iter().map(|node| node.target.clone()).collect())
         .with_nodes(role::SILENT, silent)

@@ -25,6 +25,7 @@ pub(super) fn add_remedy(
         .with_nodes(role::OWNER, [owner])
         .with_nodes(role::REPLICA, best)
         .with_nodes(role::UNELECTABLE, outdated);
+
     if reason == "owner_loading" {
         return finding.in_situation("owner_is_loading");
     }
@@ -35,6 +36,7 @@ pub(super) fn add_remedy(
         let winner = find_failed_winner(context, owner);
         return finding.with_nodes(role::WINNER, winner).in_situation(situation::OWNER_IS_CUT_OFF);
     }
+
     if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
         // A promotion ends the outage as quickly as a changed setting would.
         let finding = if best.is_some() { finding.with_nodes(role::REFUSING, []) } else { finding };
@@ -42,6 +44,7 @@ pub(super) fn add_remedy(
             .in_situation(situation::OWNER_DOES_NOT_REPLY)
             .guarding_last_copy();
     }
+
     if let Some(heir) = find_heir(context.view, owner) {
         return finding
             .with_evidence("promoted_replica", &heir.label)
@@ -49,6 +52,7 @@ pub(super) fn add_remedy(
             .with_word("SLOTS", owner.slots.to_argument())
             .in_situation("slots_were_left_behind");
     }
+
     let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
     let finding = match choose_recovery(context, owner) {
         Recovery::Promote(replica) => return add_promotion(context, owner, replica, replicas, finding),
@@ -89,6 +93,7 @@ fn add_promotion(
     let is_among = |nodes: &[&Member]| nodes.iter().any(|node| node.id == replica.id);
     let is_old = is_among(&replicas.with_old_keys);
     let finding = Finding { guards_last_copy: is_old, ..finding }.with_nodes(role::REPLICA, [replica]);
+
     if is_among(&replicas.without_votes) {
         return finding.in_situation("replica_gets_no_votes");
     }

@@ -19,6 +19,7 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let has_holders = holders.is_some();
     let former = find_former_owners(context, slots);
     let replica = find_replica_of_nobody(context, former.is_empty());
+
     let why = match replica.zip(replica.and_then(Member::keys)) {
         Some((replica, keys)) if !has_holders => {
             format!("assigned to no node, and {replica} has {} without a primary", format_count(keys, "key"))
@@ -28,6 +29,7 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = start_finding(context, "unassigned", slots, None, &why)
         .with_optional_evidence("keys_held_by", holders);
     let finding = add_claimants(context, slots, finding);
+
     let primaries = context.replying_primaries();
     let former_owners: Vec<(&Member, SlotSet)> =
         primaries.filter_map(|node| Some((node.member, slots_to_give_back(context, node)?))).collect();
@@ -38,10 +40,12 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
             .with_words("SLOTS", arguments)
             .in_situation("former_owner_has_the_keys");
     }
+
     let finding = finding.with_word("SLOTS", slots.to_argument());
     if has_holders {
         return finding.in_situation("several_nodes_have_keys");
     }
+
     let finding = finding
         .with_nodes(role::OWNER, former.iter().map(|(owner, _)| *owner))
         .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_argument()).collect());
@@ -113,6 +117,7 @@ fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Fi
         replicas.without_votes.extend(own.without_votes);
         replicas.indirect.extend(own.indirect);
     }
+
     let candidates = owners.iter().flat_map(|owner| failover_candidates(context.view, owner));
     replicas
         .add_evidence(finding)
