@@ -72,17 +72,18 @@ impl CommandWriter<'_> {
         let (line, comment) = template.split_once(COMMENT).unwrap_or((template, ""));
         let comment = placeholders::fill_in_text(comment, self.roles, self.view).replace('`', "");
         let words = self.remove_options_without_node(line);
-        let (limit, call) =
-            words.split_at(if words.first() == Some(&"timeout") { 2.min(words.len()) } else { 0 });
+        let limit_words = if words.first() == Some(&"timeout") { 2.min(words.len()) } else { 0 };
+        let (limit, call) = words.split_at(limit_words);
         let limit = if self.reader == Reader::Program { limit } else { &[] };
+
         let mut commands = Vec::new();
         for index in 0..placeholders::count_repetitions(&words, self.roles, self.view) {
             let is_repair = matches!(call, [EXPORTER, "repair", ..]);
             let mut repair = None;
             let (call, sends) = match call {
                 [EXPORTER, arguments @ ..] if is_repair => {
-                    let line;
-                    (line, repair) = self.write_repair(arguments, index);
+                    let (line, parsed) = self.write_repair(arguments, index);
+                    repair = parsed;
                     let sends = Vec::from_iter(self.sends.unwrap_or(CHANGES_CLUSTER).split(' '));
                     (line, Some(self.fill_in(&sends, index)))
                 }
@@ -90,6 +91,7 @@ impl CommandWriter<'_> {
                 [REDIS_CLI, arguments @ ..] => self.write_redis_cli(arguments, index),
                 _ => (self.fill_in(call, index), None),
             };
+
             let line = join([self.fill_in(limit, index), call]);
             let comment = match sends.as_deref() {
                 Some(REWRITE) if index == 0 => {
@@ -100,6 +102,7 @@ impl CommandWriter<'_> {
             };
             commands.push(Command { shell: ShellCommand { line, comment }, sends, is_repair, call: repair });
         }
+
         self.join_calls(commands)
     }
 
@@ -120,11 +123,13 @@ impl CommandWriter<'_> {
                 None => batches.push((command, Vec::from_iter(call))),
             }
         }
+
         for (command, calls) in batches.iter_mut().filter(|(_, calls)| calls.len() > 1) {
             let Some(call) = Repair::join(calls) else { continue };
-            (command.shell.line, command.call) =
-                (self.complete_repair(call.to_command_line(), true), Some(call));
+            command.shell.line = self.complete_repair(call.to_command_line(), true);
+            command.call = Some(call);
         }
+
         batches.into_iter().map(|(command, _)| command).collect()
     }
 
@@ -161,12 +166,14 @@ impl CommandWriter<'_> {
                 _ => break,
             };
         }
+
         let connection = self.fill_in(&arguments[..arguments.len() - command.len()], index);
         let command = self.fill_in(command, index);
         let (connection, tls) = match connection.strip_prefix(&format!("-h {SOCKET}")) {
             Some(path) => (format!("-s {}", path.replace(&format!(" -p {SOCKET}"), "")), String::new()),
             None => (connection, self.view.redis_cli_options()),
         };
+
         let user = self.view.operator.write_user_option();
         let line = join([self.start(REDIS_CLI) + &tls, user, connection, command.clone()]);
         (line, Some(command))
@@ -179,6 +186,7 @@ impl CommandWriter<'_> {
             [before @ .., role::SEED] => (before, ""),
             _ => return join([self.start(EXPORTER), self.fill_in(arguments, index)]),
         };
+
         let cluster = self.view.operator.write_configuration_options();
         let login = self.view.operator.login_options.clone();
         let cluster =
@@ -205,7 +213,8 @@ impl CommandWriter<'_> {
 
     /// The arguments with their nodes, and with a seed if none of these replies. Also returns whether the operation needs a cluster.
     fn fill_in_repair(&self, arguments: &[&str], index: usize) -> (String, bool) {
-        let (mut words, mut has_entry) = (Vec::new(), false);
+        let mut words = Vec::new();
+        let mut has_entry = false;
         for (position, word) in arguments.iter().enumerate() {
             let Some(nodes) = self.find_arguments(word, index) else {
                 words.push(self.fill_in(&[word], index));
@@ -217,10 +226,16 @@ impl CommandWriter<'_> {
             let separator = option.map_or(" ".to_owned(), |option| format!(" {option} "));
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
+
         // Only the Service leads to a pod that is not in the cluster.
-        words.extend(arguments.contains(&role::POD).then(|| self.write_lasting_seeds()));
+        if arguments.contains(&role::POD) {
+            words.push(self.write_lasting_seeds());
+        }
+
         let needs_cluster = arguments.get(1) != Some(&"cut-aof");
-        words.extend((needs_cluster && !has_entry).then(|| format!("--seed {}", self.write_seed())));
+        if needs_cluster && !has_entry {
+            words.push(format!("--seed {}", self.write_seed()));
+        }
         (join(words), needs_cluster)
     }
 
@@ -234,12 +249,15 @@ impl CommandWriter<'_> {
     /// The flags with which `repair` finds the cluster after any of its nodes have got new addresses.
     fn write_lasting_seeds(&self) -> String {
         let view = self.view;
+        if view.operator.configuration.is_some() {
+            return String::new();
+        }
+
         let replying = view.members.iter().filter(|member| member.is_up());
         let service = replying.clone().find_map(|member| {
             Some(Target::Tcp(Address::new(view.pod_of(member)?.service, member.current_address()?.port)))
         });
         let seeds = match view.operator.named_seed.clone().or(service) {
-            _ if view.operator.configuration.is_some() => Vec::new(),
             Some(name) => vec![name],
             None => replying.filter_map(Member::replies_at).take(MAX_SEEDS).cloned().collect(),
         };
@@ -249,9 +267,11 @@ impl CommandWriter<'_> {
     /// The nodes that a word such as `REPLICA_ADDRESS` or `REPLICA_LIST` stands for, as `repair` takes them, each with whether it
     /// replies. `None` for other words. `REPLICA_NAME` is the id of a node that is down, which can return at another address.
     fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
-        let (list, awaited) = (word.strip_suffix("_LIST"), word.strip_suffix("_NAME"));
+        let list = word.strip_suffix("_LIST");
+        let awaited = word.strip_suffix("_NAME");
         let role =
             if word == "ADDRESS" { role::NODE } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
+
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
         let members = match list {
@@ -259,12 +279,14 @@ impl CommandWriter<'_> {
             None => Vec::from_iter(self.known.find_node(role, index, self.roles, self.view)),
         };
         for member in members {
-            let name = match awaited.is_some() && !member.is_up() {
-                true => format!("{:.8}", member.id.to_string()),
-                false => self.write_node(member),
+            let name = if awaited.is_some() && !member.is_up() {
+                format!("{:.8}", member.id.to_string())
+            } else {
+                self.write_node(member)
             };
             nodes.push((name, member.is_up()));
         }
+
         if list.is_none() {
             nodes = Vec::from_iter(nodes.get(index).or(nodes.last()).cloned());
         }
@@ -273,13 +295,12 @@ impl CommandWriter<'_> {
 
     /// A node by its address; by its id if it has none, or if another server has it.
     fn write_node(&self, member: &Member) -> String {
-        match member
-            .replies_at()
-            .filter(|_| member.is_up() || (member.owns_label && member.has_its_address()))
+        if let Some(target) = member.replies_at()
+            && (member.is_up() || (member.owns_label && member.has_its_address()))
         {
-            Some(target) => self.write_address(target),
-            None => member.id.to_string(),
+            return self.write_address(target);
         }
+        member.id.to_string()
     }
 
     fn write_address(&self, target: &Target) -> String {

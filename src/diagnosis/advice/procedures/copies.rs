@@ -10,15 +10,22 @@ use rce_cluster::shard::Presence::Silent;
 use rce_cluster::shard::{count_extra_keys, rank_replicas};
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
-    let (mut running, mut away, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut away = Vec::new();
+    let mut emptied = Vec::new();
     for node in call.nodes(0).into_iter().filter(|node| !call.progress.saved.contains(&node.id)) {
         if !call.view.is_running(node) {
             away.push(node);
             continue;
         }
-        emptied.extend((node.keys() == Some(0) || call.has_role(node, role::LOST_KEYS)).then_some(node));
-        running.extend((node.keys() != Some(0)).then_some(node));
+        if node.keys() == Some(0) || call.has_role(node, role::LOST_KEYS) {
+            emptied.push(node);
+        }
+        if node.keys() != Some(0) {
+            running.push(node);
+        }
     }
+
     let (hiding, running): (Vec<_>, Vec<_>) =
         running.into_iter().partition(|node| may_hide_keys(node, call.view));
     Finding::default()

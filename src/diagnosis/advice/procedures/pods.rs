@@ -19,7 +19,9 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut nodes = call.nodes(0);
     nodes.retain(|node| !call.progress.returned.contains(&node.id));
-    let (mut removed, mut sets) = (Vec::new(), Vec::new());
+
+    let mut removed = Vec::new();
+    let mut sets = Vec::new();
     for (set, numbers, pods) in find_removed_pods(view) {
         let is_new = pods.iter().all(|pod| !call.progress.returned.contains(&pod.id));
         if is_new && pods.iter().any(|pod| nodes.iter().any(|node| node.id == pod.id)) {
@@ -27,15 +29,19 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
             sets.push((set, numbers));
         }
     }
+
     // All pods of a StatefulSet have the same settings. Without an AOF, a primary returns with fewer keys than its replica has.
     let owners = removed.iter().filter(|node| node.owns_slots());
     let owners =
         owners.filter(|owner| view.followers(owner.id).all(|it| !call.progress.promoted.contains(&it.id)));
     let copying = owners.flat_map(|owner| view.followers(owner.id));
-    let copying =
-        copying.filter(|it| it.keys() > Some(0) && !it.has_aof() && !call.progress.saved.contains(&it.id));
+    let copying = copying.filter(|it| {
+        it.keys().is_some_and(|keys| keys > 0) && !it.has_aof() && !call.progress.saved.contains(&it.id)
+    });
+
     let arguments = sets.iter().map(|((namespace, name), Range { start, end })| {
-        let (name, namespace) = (quote_for_shell(name), quote_for_shell(namespace));
+        let name = quote_for_shell(name);
+        let namespace = quote_for_shell(namespace);
         format!("{name} --namespace {namespace} --current-replicas {start} --replicas {end}")
     });
     Finding::default()
@@ -53,7 +59,9 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
     let is_missing = |node: &Member| {
         view.find_presence(node) == Presence::Silent && find_successor_in_pod(view, node).is_none()
     };
-    let (mut sets, mut unnamed) = (BTreeMap::<StatefulSet<'_>, Vec<_>>::new(), Vec::new());
+
+    let mut sets = BTreeMap::<StatefulSet<'_>, Vec<_>>::new();
+    let mut unnamed = Vec::new();
     for node in &view.members {
         match view.pod_of(node).and_then(|pod| Some((pod.namespace, pod.split_name()?))) {
             Some((namespace, (name, number))) => {
@@ -62,6 +70,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
             None => unnamed.push(node),
         }
     }
+
     // DNS has no names for pods that are gone. If the others leave no gap, those without a name must be the last ones.
     if let Ok(pods) = sets.values_mut().exactly_one()
         && pods.iter().map(|(number, _)| *number).sorted().eq(0..pods.len())
@@ -70,6 +79,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
     {
         pods.extend((pods.len()..).zip(unnamed));
     }
+
     let mut removed = Vec::new();
     for (set, mut pods) in sets {
         let size = pods
@@ -94,20 +104,26 @@ pub(super) fn can_replace(call: &Call<'_>, node: &Member) -> bool {
 /// If the shard of a node is not known, its pod goes to the primary with the fewest replicas.
 pub(super) fn attach(call: &Call<'_>) -> Finding {
     let view = call.view;
-    let (mut primaries, mut pods) = (Vec::<&Member>::new(), Vec::new());
+    let mut primaries = Vec::<&Member>::new();
+    let mut pods = Vec::new();
     for node in call.nodes(0) {
         let outside = find_successor_in_pod(view, node).filter(|id| view.member(*id).is_none());
         let Some(pod) = outside.and_then(|id| view.pod_of_server(id)) else { continue };
-        let (pod, candidates) = (quote_for_shell(pod.name).into_owned(), call.find_running_primaries(node));
+
+        let pod = quote_for_shell(pod.name).into_owned();
+        let candidates = call.find_running_primaries(node);
         let primary = candidates.into_iter().min_by_key(|primary| {
             let added = primaries.iter().filter(|other| other.id == primary.id).count();
             added + view.followers(primary.id).filter(|replica| replica.is_up()).count()
         });
-        if let Some(primary) = primary.filter(|_| !pods.contains(&pod)) {
+        if let Some(primary) = primary
+            && !pods.contains(&pod)
+        {
             primaries.push(primary);
             pods.push(pod);
         }
     }
+
     call.name_nodes(role::RENEWED)
         .with_nodes("UNIQUE", call.nodes(0).into_iter().filter(|node| call.has_role(node, role::UNSAVED)))
         .with_nodes(role::PRIMARY, primaries)

@@ -9,26 +9,39 @@ use rce_cluster::model::finding::{Finding, role};
 /// The arguments are the setting, its value or one for each node, and the nodes.
 pub(super) fn change_setting(call: &Call<'_>) -> Finding {
     let all_values = call.words(1);
-    let (mut nodes, mut values) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut values = Vec::new();
     for (index, node) in call.nodes(2).into_iter().enumerate() {
         if call.view.is_running(node) {
             nodes.push(node);
             values.extend(all_values.get(index).or(all_values.last()).cloned());
         }
     }
+
     let is_common = nodes.len() > 1 && values.iter().all_equal();
     let is_everywhere =
         is_common && nodes.len() == call.view.members.iter().filter(|node| node.is_up()).count();
     if is_common {
         values.truncate(1);
     }
-    let having = |has_role: bool| nodes.iter().copied().filter(move |_| has_role);
+
+    let mut changed = Vec::new();
+    let mut several = Vec::new();
+    let mut entry = None;
+    if is_everywhere {
+        entry = nodes.first().copied();
+    } else if is_common {
+        several = nodes;
+    } else {
+        changed = nodes;
+    }
+
     Finding::default()
         .with_words("SETTING", call.words(0))
         .with_words("VALUE", values)
-        .with_nodes("CHANGED", having(!is_common))
-        .with_nodes("SEVERAL", having(is_common && !is_everywhere))
-        .with_nodes("ENTRY", having(is_everywhere).take(1))
+        .with_nodes("CHANGED", changed)
+        .with_nodes("SEVERAL", several)
+        .with_nodes("ENTRY", entry)
 }
 
 /// The argument can also be a server that is in no cluster.

@@ -40,6 +40,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let calls = (place == Place::Aof).then_some(shard.flush.calls);
         (place, place.is_replica().then_some(shard.owner.id), calls)
     });
+
     let has_counts = context
         .replying_nodes()
         .any(|node| node.snapshot.command_stats.is_ok() && node.text("total_commands_processed").is_some());
@@ -64,18 +65,21 @@ fn find_shards<'a>(context: &Context<'a>) -> Vec<FlushedShard<'a>> {
             shards.push(FlushedShard { owner, flush, copies: Copies::find(context, owner, flush) });
         }
     }
+
     shards.sort_by_key(|shard| &shard.owner.label);
     shards
 }
 
 fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<Finding> {
     let first = shards.iter().min_by_key(|shard| shard.flush.emptied_at)?;
-    let (place, owners) = (first.copies.place, shards.iter().map(|shard| shard.owner).collect_vec());
+    let place = first.copies.place;
+    let owners = shards.iter().map(|shard| shard.owner).collect_vec();
     let holders = shards.iter().flat_map(|shard| shard.copies.holders.iter().copied()).collect_vec();
     let (subject, emptied) = match owners[..] {
         [owner] => (Subject::node(owner), owner.to_string()),
         _ => (Subject::nodes(&owners), format!("{} primaries", owners.len())),
     };
+
     let keys = shards.iter().map(|shard| shard.flush.keys).fold(0, u64::saturating_add);
     let headline = format!(
         "Keys flushed: {} removed {} from {emptied}.",
@@ -83,6 +87,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
         format_count(keys, "key"),
     );
     let details = describe_place(place, &holders, keys);
+
     let finding = Finding::new(subject, headline)
         .with_details(details)
         .with_magnitude(keys as f64)
@@ -96,6 +101,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
             if place == Place::SilentReplica { role::SILENT } else { "HOLDER" },
             holders.iter().copied(),
         );
+
     Some(match place {
         Place::Replica | Place::SilentReplica => {
             finding.guarding_last_copy().with_nodes(role::WITHOUT_COPY, owners)
@@ -137,7 +143,8 @@ fn with_writers(
     (setting, off): (&str, &str),
 ) -> Finding {
     let since_flush = context.view.polled_at.seconds_since(flush.held_until);
-    let (mut writers, mut values) = (Vec::new(), Vec::new());
+    let mut writers = Vec::new();
+    let mut values = Vec::new();
     for holder in holders {
         let value = match (holder.setting(setting), setting_before_change(context, holder.id, setting)) {
             (Some(now), Seen { value, age }) if now == off && age < since_flush => Some(value),
@@ -148,5 +155,6 @@ fn with_writers(
             values.push(value.map_or("VALUE".into(), quote_for_shell).into_owned());
         }
     }
+
     finding.with_nodes("WRITING", writers).with_words("OLD_VALUE", values)
 }

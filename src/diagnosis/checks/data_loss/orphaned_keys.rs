@@ -36,19 +36,25 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .replying_primaries()
         .filter_map(|node| find_keys_of_unassigned_slots(context, node))
         .collect();
-    let (mut unconfirmed, mut has_count) = (None, false);
+
+    let mut unconfirmed = None;
+    let mut has_count = false;
     for (id, orphans) in &context.history.orphaned_keys {
         let Some(member) = context.view.member(*id).filter(|member| member.is_primary()) else { continue };
         has_count = true;
-        match orphans {
-            _ if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) => {}
-            OrphanedKeys { keys: 1.., confirmations: seen, .. } if *seen >= confirmations => {
-                findings.extend(build_finding(context, member, orphans));
-            }
-            OrphanedKeys { keys: 1.., .. } => unconfirmed = Some(&member.label),
-            _ => {}
+
+        let is_reported = findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]);
+        if is_reported || orphans.keys == 0 {
+            continue;
+        }
+
+        if orphans.confirmations >= confirmations {
+            findings.extend(build_finding(context, member, orphans));
+        } else {
+            unconfirmed = Some(&member.label);
         }
     }
+
     let uncounted_replica = kept_by_replica::add_findings(context, &mut findings);
     CheckState::from_findings(findings)
         .or_unknown(context.replying_primaries().find_map(describe_count_error))
@@ -73,7 +79,8 @@ fn describe_count_error(node: Node<'_>) -> Option<String> {
 /// The finding for keys of a primary in slots that no node owns. If several nodes have such keys, only the one with most gets
 /// the slots: the keys of the others are then found as those of another owner.
 fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
-    let (view, id) = (context.view, node.member.id);
+    let view = context.view;
+    let id = node.member.id;
     let held = SlotSet::with_keys(&node.snapshot.slot_key_counts).non_empty()?;
     let rows = view.node_tables.iter().flat_map(|entry| &entry.table.rows);
     // An owner that only some nodes know may come back, and two owners of a slot would delete the keys of one.
@@ -81,10 +88,15 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     let unassigned = view.coverage.unassigned.difference(&node.member.slots).difference(&claimed);
     let slots = held.intersection(&unassigned);
     let keys = node.snapshot.count_keys_in(&slots)?;
-    let mut primaries = context.replying_primaries();
-    if primaries.any(|other| (other.snapshot.count_keys_in(&slots), other.member.id) > (Some(keys), id)) {
+
+    // If two nodes have the same number of keys, the higher id wins.
+    let has_more_keys = |other: Node<'_>| {
+        other.snapshot.count_keys_in(&slots).is_some_and(|count| (count, other.member.id) > (keys, id))
+    };
+    if context.replying_primaries().any(has_more_keys) {
         return None;
     }
+
     let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);
     let headline = format!("{} on {node}.", format_count(keys, "orphaned key"));
     let details = format!(
@@ -92,6 +104,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
         choose_form(keys, "its", "their"),
         choose_form(slots.len(), "slot", "slots")
     );
+
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude(keys as f64)
@@ -104,7 +117,8 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
 
 /// The finding for keys of a primary in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
 fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
-    let (keys, found_in) = (orphans.keys, &orphans.slots);
+    let keys = orphans.keys;
+    let found_in = &orphans.slots;
     let mut primaries = context.view.primaries().filter(|other| other.id != member.id);
     let headline = format!(
         "{} on {member}: it neither owns nor imports {}.",
@@ -120,6 +134,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_optional_evidence("found_in", found_in.non_empty())
         .with_word("ORPHANS", keys)
         .with_evidence("slots_have_owner", true);
+
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));
     }
@@ -130,6 +145,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
     if found_in.is_empty() {
         return Some(finding.in_situation("server_hides_the_keys"));
     }
+
     let has_owner = primaries.any(|other| !other.slots.is_disjoint(found_in));
     has_owner.then(|| finding.in_situation("another_node_owns_the_slots"))
 }

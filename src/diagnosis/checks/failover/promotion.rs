@@ -43,7 +43,8 @@ pub(in crate::checks) fn replicas_for_handover<'a>(
     context: &Context<'a>,
     primary: &Member,
 ) -> impl Iterator<Item = &'a Member> {
-    let (view, migrations) = (context.view, &context.history.migrations);
+    let view = context.view;
+    let migrations = &context.history.migrations;
     let replicas = failover_candidates(view, primary).filter(|replica| {
         find_handover_obstacle(view, replica, migrations, find_lag(context, replica)).is_none()
             && find_promotion_blocker(view, replica).is_none()
@@ -72,11 +73,13 @@ pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &M
         }
     }
     candidates.indirect = find_indirect_replicas(context, primary);
+
     let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
     // The offsets prove more than the age of a link, which a restart resets.
     let is_newer = |old: &mut &Member| with_keys.iter().any(|other| is_better_copy(context.view, old, other));
     let newer = Vec::from_iter(with_old_keys.extract_if(.., is_newer));
     with_keys.extend(newer);
+
     for list in [with_keys, with_old_keys, without_votes, indirect] {
         *list = rank_replicas(context.view, list.iter().copied());
     }
@@ -88,6 +91,7 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
     let view = context.view;
     let mut followers: Vec<&Member> = view.followers(primary.id).collect();
     let direct = followers.len();
+
     let mut next = 0;
     while let Some(replica) = followers.get(next).copied() {
         next += 1;
@@ -97,14 +101,16 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
             }
         }
     }
+
     let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
-    replying.filter(|member| member.count_shard_keys() > Some(0)).collect()
+    replying.filter(|member| member.count_shard_keys().is_some_and(|keys| keys > 0)).collect()
 }
 
 /// Whether a replica was away before its primary failed, or has been stopped, started or demoted since.
 pub(in crate::checks) fn has_missed_writes(context: &Context<'_>, node: &Member, primary: &Member) -> bool {
     // A replica that is cut off still reports its link as up.
-    let silent = seconds_since_any_pong(context, node.id).filter(|_| node.flagged_by > 0).unwrap_or(0.0);
+    let silent =
+        if node.flagged_by > 0 { seconds_since_any_pong(context, node.id).unwrap_or(0.0) } else { 0.0 };
     let down = node.link().and_then(|link| link.down_seconds).unwrap_or(0);
     let idle = node.link().and_then(|link| link.last_io_seconds).unwrap_or(0);
     let away = silent.max(down.max(idle.saturating_sub(PING_PERIOD)) as f64);
@@ -121,9 +127,11 @@ pub(in crate::checks) fn describe_incompatible_versions(
     replica: Node<'_>,
     primary: Node<'_>,
 ) -> Option<String> {
-    let (own, newer) = (replica.version()?, primary.version()?);
-    let ((product, number), (primary_product, primary_number)) =
-        (parse_release(&own)?, parse_release(&newer)?);
+    let own = replica.version()?;
+    let newer = primary.version()?;
+    let (product, number) = parse_release(&own)?;
+    let (primary_product, primary_number) = parse_release(&newer)?;
+
     let is_incompatible = product != primary_product || number < primary_number;
     is_incompatible.then(|| format!("{own} on {replica}, {newer} on its primary {primary}"))
 }

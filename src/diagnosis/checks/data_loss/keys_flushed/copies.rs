@@ -51,20 +51,23 @@ pub(super) struct Copies<'a> {
 
 impl<'a> Copies<'a> {
     pub(super) fn find(context: &Context<'a>, owner: &Member, flush: &Flush) -> Self {
-        let mut found = Vec::new();
         // Nobody can get at the nodes and files of a managed service.
-        for member in context.view.members.iter().filter(|_| !context.view.facts.is_managed()) {
+        if context.view.facts.is_managed() {
+            return Self { place: Place::Backup, holders: Vec::new() };
+        }
+
+        let mut found = Vec::new();
+        for member in &context.view.members {
             if member.shard == owner.shard || member.primary == Some(owner.id) {
                 found.extend(find_place(context, member, flush).map(|place| (place, member)));
             }
         }
+
         found.sort_by_key(|(place, member)| (*place, member.id != owner.id, &member.label));
         let place = found.first().map_or(Place::Backup, |(place, _)| *place);
         let holders = found.into_iter().filter(|(other, _)| *other == place).map(|(_, member)| member);
-        Self {
-            place,
-            holders: holders.take(if place == Place::SilentReplica { usize::MAX } else { 1 }).collect(),
-        }
+        let max_holders = if place == Place::SilentReplica { usize::MAX } else { 1 };
+        Self { place, holders: holders.take(max_holders).collect() }
     }
 }
 
@@ -77,6 +80,7 @@ fn find_place(context: &Context<'_>, member: &Member, flush: &Flush) -> Option<P
         let is_other = member.id != flush.node && member.announced_address.is_some();
         return (had_keys && is_other).then_some(Place::SilentReplica);
     };
+
     let since_flush = context.view.polled_at.seconds_since(flush.emptied_at);
     let was_cut_off = member.link().is_some_and(|link| {
         !link.up && link.down_seconds.is_none_or(|down| down as f64 + ROUNDING >= since_flush)
@@ -103,6 +107,7 @@ fn has_older_rdb_file(context: &Context<'_>, node: Node<'_>, flush: &Flush) -> b
     let has_save_points = node.setting("save").is_some_and(|points| !points.is_empty());
     // Each flushed key is a change, until the next save.
     let is_unsaved = node.snapshot.count_changes().is_some_and(|changes| !is_most_lost(flush.keys, changes));
+
     (has_saved || has_loaded)
         && is_unsaved
         && age + ROUNDING >= since_flush

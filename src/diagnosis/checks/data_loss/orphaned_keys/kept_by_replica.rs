@@ -7,12 +7,16 @@ use rce_trackers::data_loss::KeptKeys;
 
 /// Adds a finding for each node with such keys, unless it has one. Returns why it is unknown whether another node has some.
 pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -> Option<String> {
-    let (view, mut why_unknown) = (context.view, None);
+    let view = context.view;
+    let mut why_unknown = None;
     for (id, kept) in list_kept_keys(context) {
         let Some(member) = view.member(*id) else { continue };
+        if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) {
+            continue;
+        }
+
         let is_linked = view.primary_of(member).is_some_and(|primary| primary.is_followed_by(member));
         match kept {
-            _ if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) => {}
             KeptKeys::Unserved { slots, .. }
                 if context.history.moved_losses.iter().any(|loss| !loss.slots.is_disjoint(slots)) => {}
             KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at }
@@ -37,6 +41,7 @@ fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u6
         choose_form(slots.len(), "the slot", "the slots"),
         format_count(keys_at_owners, "key")
     );
+
     let situation =
         if member.is_primary() { "another_node_owns_the_slots" } else { "replica_keeps_lost_keys" };
     Finding::new(Subject::node(member), headline)
