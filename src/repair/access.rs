@@ -126,7 +126,8 @@ impl Access {
             sources.flags.into_iter().partition(|(flag, _)| flag.starts_with("--cluster.tls."));
         sources.flags = other_flags;
         let mut given = Sources { flags, seeds: addresses, ..Sources::default() };
-        let (has_tls_flags, count) = (!given.flags.is_empty(), given.seeds.len());
+        let has_tls_flags = !given.flags.is_empty();
+        let count = given.seeds.len();
         // Flags for TLS are only valid with a seed.
         given.seeds.resize(count.max(1), "localhost".to_owned());
         let (mut arguments, _) = load_cluster(&given, &[])?;
@@ -180,7 +181,8 @@ impl Access {
 
     fn with_seeds(cluster: Cluster, config: Config, further_seeds: Vec<Target>) -> Self {
         let (operator_login, configured_nodes, unneeded, host_names) = Default::default();
-        let (poll, exporter) = (config.poll, Some(config.web));
+        let poll = config.poll;
+        let exporter = Some(config.web);
         Self {
             cluster,
             poll,

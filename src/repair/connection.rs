@@ -281,7 +281,8 @@ impl Connection {
     /// Turns an error reply to this command into an error.
     pub(super) fn check(&self, command: &str, reply: Reply) -> Result<Reply> {
         let Reply::Error { code, text } = reply else { return Ok(reply) };
-        let (node, command) = (self.target.clone(), command.to_owned());
+        let node = self.target.clone();
+        let command = command.to_owned();
         // A server repeats the arguments of an unknown command, and those of MIGRATE have a password.
         let text = text.split(", with args beginning with").next().unwrap_or_default().to_owned();
         Err(match &*code {

@@ -29,7 +29,8 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     let name = arguments.file.display();
     let paths = list_files(&arguments.file)
         .map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
-    let (mut flushes, mut sizes) = (Vec::new(), Vec::new());
+    let mut flushes = Vec::new();
+    let mut sizes = Vec::new();
     for (index, path) in paths.iter().enumerate() {
         let contents = read_contents(path, terminal).await;
         let contents =
@@ -113,8 +114,10 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
         )
         .into());
     }
-    let (mut input, mut progress) = (RespReader::new(File::open(path)?), Progress::new(terminal));
-    let (mut contents, mut transaction) = (Contents::default(), None);
+    let mut input = RespReader::new(File::open(path)?);
+    let mut progress = Progress::new(terminal);
+    let mut contents = Contents::default();
+    let mut transaction = None;
     loop {
         while let Some(line) = input.read_annotation().await? {
             contents.has_mark |= line == MARK;

@@ -15,7 +15,8 @@ use rce_diagnosis::operations::server_state::Reliance;
 
 pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<()> {
     let mut server = session.wait_for_named_server(&arguments.node, false).await?;
-    let (target, now) = (server.target.clone(), read_settings(&mut server).await?);
+    let target = server.target.clone();
+    let now = read_settings(&mut server).await?;
     let wanted = now.to_held(&session.view);
     session.watch(&target, Reliance::Role).await?;
     let risk = find_useless_hold(&session.view, &target, &server.read_info().await?);
@@ -54,7 +55,8 @@ pub(super) async fn ask_and_release(
             session.record_hold(target, false);
             return Ok(false);
         }
-        let (info, view) = (server.read_info().await?, session.look().await);
+        let info = server.read_info().await?;
+        let view = session.look().await;
         if !discards_keys {
             check_release(&view, target)?;
             check_unseen_replicas(&view, target, &info)?;

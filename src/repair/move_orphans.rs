@@ -67,7 +67,8 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     check_owners(session, id, &slots)?;
     let mut scanner = KeyScanner::new(orphans.server, &orphans.info, session.terminal);
     (scanner.importing, scanner.reads_only_importing) = (slots.clone(), true);
-    let (mut restorer, mut obstacle) = (Restorer::start(session).await?, None);
+    let mut restorer = Restorer::start(session).await?;
+    let mut obstacle = None;
     while let Some(batch) = scanner.read_batch().await? {
         if !batch.keys.is_empty() {
             let names = copy_batch(session, &mut restorer, &batch, (id, &origin), &mut obstacle).await?;
@@ -91,17 +92,16 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
 
 async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
     let mut server = session.connect_to(id).await?;
-    let (info, table) = (server.read_info().await?, server.read_table().await?);
+    let info = server.read_info().await?;
+    let table = server.read_table().await?;
     if info.text("role") != Some("master") {
         return Err(RepairError::refuse(format!(
             "{} is a replica. Run the command for its primary.",
             server.target
         )));
     }
-    let (foreign, abandoned) = (
-        count_foreign_keys(&mut server, &info, &table).await?,
-        find_abandoned_imports(&session.view, &table),
-    );
+    let foreign = count_foreign_keys(&mut server, &info, &table).await?;
+    let abandoned = find_abandoned_imports(&session.view, &table);
     let keys = foreign.keys + count_keys_in(&mut server, &info, &abandoned).await?;
     find_owners(&table, &foreign.slots).map_err(|slots| refuse_unowned(&server, &slots))?;
     check_owners(session, id, &foreign.slots)?;
@@ -109,7 +109,8 @@ async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
 }
 
 fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Announcement {
-    let (node, keys) = (&orphans.server.target, format_keys(orphans.keys));
+    let node = &orphans.server.target;
+    let keys = format_keys(orphans.keys);
     let announcement = Announcement::new(format!("Move {keys} from {node} to the owners of the slots."))
         .send(node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
     let announcement = restore::announce(announcement, &session.view, &format!("the {keys} of {node}")).send(
@@ -149,8 +150,8 @@ async fn copy_batch<'a>(
 
 /// Refuses slots that another primary than the node does not serve alone.
 fn check_owners(session: &Session, node: NodeId, slots: &SlotSet) -> Result<()> {
-    let (routes, own) =
-        (Routes::from_view(&session.view), session.view.member(node).and_then(|node| node.replies_at()));
+    let routes = Routes::from_view(&session.view);
+    let own = session.view.member(node).and_then(|node| node.replies_at());
     for slot in slots.iter() {
         let reason = match routes.find(slot) {
             Route::Owner(owner) if Some(owner) != own => continue,

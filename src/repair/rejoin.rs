@@ -139,7 +139,8 @@ async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
     let is_settled = |view: &ClusterView| {
         view.member(id).is_some_and(|node| node.is_up() && !is_outdated_primary(view, node))
     };
-    let (name, limit) = (name_node(session, id), session.topology_wait());
+    let name = name_node(session, id);
+    let limit = session.topology_wait();
     if is_settled(&session.view)
         || session
             .wait_for("the old primary to become a replica", limit, |view| is_settled(view).then_some(()))
@@ -273,8 +274,8 @@ async fn announce(
 async fn release_all(session: &mut Session, holders: &[Target], saved: &[NodeId]) -> Result<()> {
     let mut kept = Vec::new();
     for holder in holders {
-        let (info, view) =
-            (session.connect(holder).await?.read_info().await?, session.reach_cluster().await?);
+        let info = session.connect(holder).await?.read_info().await?;
+        let view = session.reach_cluster().await?;
         if let Some(node) = list_endangered_nodes(&view, holders)
             .iter()
             .find(|node| !saved.contains(&node.id) && !is_saved_by_group(session, node.id))
@@ -309,7 +310,8 @@ async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
             member.and_then(Member::info).and_then(|info| info.unsigned(field)).unwrap_or(0)
         })
     };
-    let (name, mut limit) = (name_node(session, id), session.topology_wait());
+    let name = name_node(session, id);
+    let mut limit = session.topology_wait();
     loop {
         let before = measure_sync(&session.view);
         if let Some(text) = session

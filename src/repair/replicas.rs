@@ -25,7 +25,8 @@ pub(super) struct Replicas {
 impl Replicas {
     /// Lists those that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
     pub(super) async fn find(session: &Session, primary: &mut Connection) -> Result<Self> {
-        let (view, info) = (&session.view, read_replication(primary).await?);
+        let view = &session.view;
+        let info = read_replication(primary).await?;
         let useless = view.members.iter().filter(|node| node.is_failed || view.has_never_acknowledged(node));
         let useless = Vec::from_iter(useless.filter_map(|node| node.announced_address.as_ref()));
         let linked =
@@ -62,7 +63,8 @@ impl Replicas {
         // `WAIT` counts only the writes of its own connection. But if it cannot succeed, the primary asks all replicas for their
         // offsets at once, which they send only once a second otherwise.
         asker.send(&Pipeline::from_command(&["WAIT", "1000000", "1"])).await?;
-        let (end, mut pause) = (Instant::now() + limit, Duration::from_millis(1));
+        let end = Instant::now() + limit;
+        let mut pause = Duration::from_millis(1);
         let behind = loop {
             tokio::time::sleep(pause).await;
             let info = read_replication(reader).await?;
@@ -79,7 +81,8 @@ impl Replicas {
         reader.call(&["PING"]).await?;
         asker.read().await?;
         Ok((!behind.is_empty()).then(|| {
-            let (replicas, time) = (join_first(behind, 5), format_seconds(limit.as_secs_f64()));
+            let replicas = join_first(behind, 5);
+let time = format_seconds(limit.as_secs_f64());
             format!("The last writes of {} have not reached {replicas} within {time}, so a failover would lose them.", self.primary)
         }))
     }

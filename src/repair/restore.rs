@@ -60,7 +60,8 @@ impl Source<'_> {
 }
 
 pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()> {
-    let (source, path) = (&*arguments.source, Path::new(&arguments.source));
+    let source = &*arguments.source;
+    let path = Path::new(&arguments.source);
     let kind = path.metadata().ok().map(|metadata| metadata.file_type());
     let is_server = |target: &Target| match kind {
         Some(kind) => kind.is_socket(),
@@ -207,7 +208,8 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     }
 
     confirm_file(session, "The input", &reader.contents).await?;
-    let (checked, reader) = (reader.contents.list_own_slots(), Box::new(reader));
+    let checked = reader.contents.list_own_slots();
+    let reader = Box::new(reader);
     let source = if may_merge { Source::ForeignStream(reader, checked) } else { Source::File(reader) };
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;

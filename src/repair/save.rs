@@ -36,7 +36,8 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
         KeyWriter::create(newer.as_deref().unwrap_or(path), &way_out)?
     };
     let mut server = session.wait_for_named_server(node, true).await?;
-    let (target, info) = (server.target.clone(), server.read_info().await?);
+    let target = server.target.clone();
+    let info = server.read_info().await?;
     let announced = count_keys(&info);
     session.watch(&target, Reliance::RoleAndKeys).await?;
     let mut announcement =
@@ -163,7 +164,8 @@ pub(super) async fn save_node(session: &mut Session, target: &Target, file: &mut
 /// Does the work of [`save_node`], for a caller that watches the server and has reserved a transfer.
 async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<u64> {
     let mut server = session.connect(target).await?;
-    let (before, earlier_keys) = (server.read_info().await?, file.keys);
+    let before = server.read_info().await?;
+    let earlier_keys = file.keys;
     allow_reads(session, &mut server).await?;
     let is_in_cluster = before.text("cluster_enabled") == Some("1");
     let slots = if is_in_cluster { Some(open_all_slots(session, &mut server, &before).await?) } else { None };
@@ -256,7 +258,8 @@ async fn open_all_slots(
         return Ok((find_readable_slots(&table).union(&imported), SlotSet::all().difference(&owned)));
     }
     if foreign.keys > 0 {
-        let (node, keys) = (&server.target, format_keys(foreign.keys));
+        let node = &server.target;
+        let keys = format_keys(foreign.keys);
         return Err(RepairError::refuse(format!(
             "{node} has {keys} in slots that its primary does not own, where DUMP fails. {USE_BGSAVE}"
         )));

@@ -44,7 +44,8 @@ const AOF: ServerFile = ServerFile {
 pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
     let file = if arguments.aof { AOF } else { RDB };
     let mut server = session.wait_for_named_server(&arguments.node, true).await?;
-    let (target, state) = (server.target.clone(), read_state(&mut server).await?);
+    let target = server.target.clone();
+    let state = read_state(&mut server).await?;
     session.watch(&target, Reliance::RoleAndKeys).await?;
     let refuses_commands = state.info.text("master_link_status") == Some("down")
         && server.read_setting("replica-serve-stale-data").await?.as_deref() == Some("no");
@@ -105,8 +106,9 @@ fn find_lost_file(session: &Session, target: &Target, state: &ServerState) -> Op
 
 /// Waits until the server writes no file, and until a new save would get a later time than the last one. Returns its INFO.
 async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str) -> Result<Info> {
-    let (mut end, mut written, mut progress) =
-        (Instant::now() + STALL_LIMIT, None, Progress::new(session.terminal));
+    let mut end = Instant::now() + STALL_LIMIT;
+    let mut written = None;
+    let mut progress = Progress::new(session.terminal);
     loop {
         let info = server.read_info().await?;
         let is_busy = ["rdb_bgsave_in_progress", "aof_rewrite_in_progress"]

@@ -154,7 +154,8 @@ async fn read_answer(prompt: &str) -> String {
 
 /// Reads the first line of standard input. It uses no buffer, because keys can follow.
 pub(super) fn read_password_line() -> Result<SecretString> {
-    let (mut line, mut byte) = (Vec::new(), [0]);
+    let mut line = Vec::new();
+    let mut byte = [0];
     let is_readable = !io::stdin().is_terminal();
     while is_readable
         && line.len() <= MAX_PASSWORD_BYTES

@@ -54,7 +54,8 @@ pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
 
 /// Packs a command RESTORE for each key, after ASKING if its flag is set. The parts must be written in their order.
 pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>) -> Vec<Cow<'a, [u8]>> {
-    let (mut parts, mut bytes) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut bytes = Vec::new();
     for (key, needs_asking) in keys {
         if needs_asking {
             pack_command(&mut bytes, &["ASKING"]);

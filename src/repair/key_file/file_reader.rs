@@ -95,7 +95,8 @@ impl KeyReader {
     }
 
     async fn fill_batch(&mut self) -> std::result::Result<Batch, ReadError> {
-        let (mut batch, start) = (Batch { database: self.database, ..Batch::default() }, self.input.offset);
+        let mut batch = Batch { database: self.database, ..Batch::default() };
+        let start = self.input.offset;
         while batch.keys.len() < BATCH_KEYS && self.input.offset - start < BATCH_BYTES {
             let checksum = self.input.checksum.sum();
             match &mut self.input.read_command().await?.ok_or(ReadError::CutOff)?[..] {

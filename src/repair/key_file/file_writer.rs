@@ -65,8 +65,11 @@ impl KeyWriter {
     }
 
     fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String, way_out: &str) -> Self {
-        let (way_out, state_bytes) = (way_out.to_owned(), unfinished.as_deref().map_or(0, measure_state));
-        let (output, pending, checksum) = (File::from_std(file), Vec::new(), Crc::new());
+        let way_out = way_out.to_owned();
+        let state_bytes = unfinished.as_deref().map_or(0, measure_state);
+        let output = File::from_std(file);
+        let pending = Vec::new();
+        let checksum = Crc::new();
         Self {
             output,
             unfinished,

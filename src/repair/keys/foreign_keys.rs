@@ -34,7 +34,8 @@ pub(crate) async fn count_foreign_keys(
     info: &Info,
     table: &ClusterNodes,
 ) -> Result<ForeignKeys> {
-    let (unreadable, mut counts) = (SlotSet::all().difference(&find_readable_slots(table)), Vec::new());
+    let unreadable = SlotSet::all().difference(&find_readable_slots(table));
+    let mut counts = Vec::new();
     for database in list_databases(info) {
         server.select(database).await?;
         counts.extend(count_slots(server, &unreadable).await?.0);
@@ -69,7 +70,8 @@ pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &
 
 /// The keys in each of these slots of the selected database, and its smallest size meanwhile.
 pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Result<(Vec<(u16, u64)>, u64)> {
-    let (mut counts, mut total) = (Vec::new(), server.call_for_count(&["DBSIZE"]).await?);
+    let mut counts = Vec::new();
+    let mut total = server.call_for_count(&["DBSIZE"]).await?;
     for chunk in slots.iter().collect_vec().chunks(SLOTS_AT_ONCE) {
         let commands = chunk.iter().map(|slot| format_words(&format!("CLUSTER COUNTKEYSINSLOT {slot}")));
         let replies = server.call_all(&commands.chain([format_words("DBSIZE")]).collect_vec()).await?;

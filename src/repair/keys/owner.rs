@@ -109,7 +109,8 @@ impl Owner {
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
         self.server.send_restores(&pack_restores(keys.iter().copied())).await?;
-        let (mut outcomes, now) = (Vec::with_capacity(keys.len()), wall_time().0 / 1000);
+        let mut outcomes = Vec::with_capacity(keys.len());
+        let now = wall_time().0 / 1000;
         for (key, needs_asking) in keys {
             outcomes.push(match self.read_reply("RESTORE", *needs_asking).await? {
                 // The server replies OK, and creates nothing.

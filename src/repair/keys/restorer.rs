@@ -72,8 +72,9 @@ impl Restorer {
         let mut keys =
             batch.keys.iter().sorted_by_key(|key| &key.name).dedup_by(|a, b| a.name == b.name).collect_vec();
         self.tally.existing += (batch.keys.len() - keys.len()) as u64;
-        let (end, mut existing, mut has_waited) =
-            (Instant::now() + session.topology_wait(), Vec::new(), false);
+        let end = Instant::now() + session.topology_wait();
+        let mut existing = Vec::new();
+        let mut has_waited = false;
         loop {
             let outcomes = self.try_keys(session, batch.database, &keys).await;
             let counted = self.tally.add(&mut keys, &mut existing, outcomes);
@@ -155,7 +156,8 @@ impl Restorer {
                 results.push((indices, Err(error)));
             }
         }
-        let (session, question) = (&*session, &self.question);
+        let session = &*session;
+        let question = &self.question;
         let transfers = shares.into_iter().map(|(target, (indices, share))| {
             let known = self.owners.remove(target);
             async move {

@@ -194,7 +194,9 @@ pub(crate) async fn call_for_keys(
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<Reply>> {
-    let (mut pipeline, mut words, mut sent) = (Pipeline::default(), Vec::new(), Vec::new());
+    let mut pipeline = Pipeline::default();
+    let mut words = Vec::new();
+    let mut sent = Vec::new();
     let imports = !importing.is_empty();
     for name in names {
         for command in commands {
@@ -209,7 +211,8 @@ pub(crate) async fn call_for_keys(
         }
     }
     server.send(&pipeline).await?;
-    let (mut replies, mut failure) = (Vec::with_capacity(sent.len()), None);
+    let mut replies = Vec::with_capacity(sent.len());
+    let mut failure = None;
     for command in sent {
         match (server.read_value().await?, command) {
             (Reply::Error { code, .. }, Some(_)) if code == "ASK" => replies.push(Reply::Nil),

@@ -86,7 +86,8 @@ impl Files<'_> {
         session: &mut Session,
         first: Option<NodeFile>,
     ) -> Result<Option<(Restore, u64)>> {
-        let (mut next, mut newest) = (first.filter(|file| self.find_next(session) == Some(file.node)), None);
+        let mut next = first.filter(|file| self.find_next(session) == Some(file.node));
+        let mut newest = None;
         while let Some(mut file) =
             if next.is_some() { next.take() } else { self.create_next(session).await? }
         {

@@ -41,7 +41,8 @@ impl Session {
 
     /// Polls until a node replies.
     pub(crate) async fn reach_cluster(&mut self) -> Result<Arc<ClusterView>> {
-        let (end, mut progress) = (Instant::now() + NODE_WAIT, Progress::new(self.terminal));
+        let end = Instant::now() + NODE_WAIT;
+        let mut progress = Progress::new(self.terminal);
         loop {
             let view = self.look().await;
             if view.has_reply() || view.members.iter().any(|member| member.info().is_some()) {
@@ -82,7 +83,8 @@ impl Session {
         pause: Duration,
         mut find: impl FnMut(&ClusterView) -> Option<T>,
     ) -> Option<T> {
-        let (end, mut progress) = (Instant::now() + limit, Progress::new(self.terminal));
+        let end = Instant::now() + limit;
+        let mut progress = Progress::new(self.terminal);
         loop {
             let found = find(&*self.look().await);
             if found.is_some() || Instant::now() >= end {

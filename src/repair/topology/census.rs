@@ -18,8 +18,10 @@ pub(super) async fn take_census(session: &Session, is_wanted: impl Fn(&Member) -
 }
 
 async fn find_key_places(session: &Session, node: &Member) -> Result<KeyPlaces> {
-    let (mut server, mut places) = (session.connect_to(node.id).await?, KeyPlaces::default());
-    let (info, table) = (server.read_info().await?, server.read_table().await?);
+    let mut server = session.connect_to(node.id).await?;
+    let mut places = KeyPlaces::default();
+    let info = server.read_info().await?;
+    let table = server.read_table().await?;
     let foreign = count_foreign_keys(&mut server, &info, &table).await?;
     if foreign.slots.is_empty() {
         places.hidden = foreign.keys;

@@ -92,7 +92,9 @@ async fn describe_keys(
     let mut migration = Migration::open(session, owner, target).await?;
     let migrate = migration.describe();
     migration.owner.check_permission(&migrate.words).await?;
-    let (mut keys, mut bytes, mut huge) = (0u64, 0, Vec::new());
+    let mut keys = 0u64;
+    let mut bytes = 0;
+    let mut huge = Vec::new();
     for database in list_databases(&migration.info) {
         migration.select(database).await?;
         for slot in plan.terms.iter() {
@@ -121,8 +123,8 @@ async fn describe_keys(
         None => {}
     }
     if keys > 0 && !session.has_backup() {
-        let (target, replicas) =
-            (&migration.target.target.clone(), Replicas::find(session, &mut migration.target).await?);
+        let target = &migration.target.target.clone();
+        let replicas = Replicas::find(session, &mut migration.target).await?;
         let endangered = if replicas.is_empty() { keys } else { keys.min(BATCH_KEYS as u64) };
         plan.cautions.push(format!(
             "No file can be written here, so up to {} are lost if {target} fails meanwhile.",
@@ -139,7 +141,8 @@ async fn move_slots(
     slots: &SlotSet,
     target: NodeId,
 ) -> Result<()> {
-    let (databases, mut doubles) = (list_databases(&migration.info), Doubles::new());
+    let databases = list_databases(&migration.info);
+    let mut doubles = Doubles::new();
     for database in &databases {
         migration.select(*database).await?;
         for slot in slots.iter() {
@@ -152,7 +155,8 @@ async fn move_slots(
     let mut replicas = Replicas::find(session, &mut migration.target).await?;
     // A replica that lags shows before the first key is deleted.
     replicas.require_copies(session).await?;
-    let (mut moved, mut progress) = (0, Progress::new(session.terminal));
+    let mut moved = 0;
+    let mut progress = Progress::new(session.terminal);
     for slot in slots.iter() {
         for (database, doubles) in &doubles {
             migration.select(*database).await?;

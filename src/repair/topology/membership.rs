@@ -21,7 +21,8 @@ use rce_diagnosis::operations::topology::{forget, meet, resync};
 const BAN_WAIT: Duration = Duration::from_secs(70);
 
 pub(crate) async fn run_forget(session: &mut Session, arguments: &Forget) -> Result<()> {
-    let (on, mut ids) = (wait_for_nodes(session, &arguments.on).await?, Vec::new());
+    let on = wait_for_nodes(session, &arguments.on).await?;
+    let mut ids = Vec::new();
     for name in &arguments.nodes {
         match find_absent(session, name).await {
             Ok(id) => ids.push(id),
@@ -49,7 +50,9 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
     }
     session.look().await;
     let decide = async |session: &Session| {
-        let (guide, mut nodes, mut filled) = (read_server(session, &guide).await?, Vec::new(), Vec::new());
+        let guide = read_server(session, &guide).await?;
+        let mut nodes = Vec::new();
+        let mut filled = Vec::new();
         for target in &targets {
             nodes.push(read_server(session, target).await?);
         }

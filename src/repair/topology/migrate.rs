@@ -41,8 +41,8 @@ pub(super) struct Migration {
 
 impl Migration {
     pub(super) async fn open(session: &Session, owner_id: NodeId, target_id: NodeId) -> Result<Self> {
-        let (mut owner, mut target) =
-            (session.connect_to(owner_id).await?, session.connect_to(target_id).await?);
+        let mut owner = session.connect_to(owner_id).await?;
+        let mut target = session.connect_to(target_id).await?;
         let member = session.view.member(owner_id);
         let listed = member.and_then(|owner| owner.row_of(target_id)?.address.clone());
         let mut address = listed.ok_or_else(|| {
@@ -54,7 +54,8 @@ impl Migration {
         }
         let login = find_login(session, &mut target).await?;
 
-        let (timeout, info) = (compute_migrate_timeout(&session.view), owner.read_info().await?);
+        let timeout = compute_migrate_timeout(&session.view);
+        let info = owner.read_info().await?;
         owner.patience += timeout;
         Ok(Self { owner, target, address, timeout, info, database: 0, login })
     }
@@ -94,7 +95,8 @@ impl Migration {
         doubles: &BTreeSet<Key>,
     ) -> &'a [(Key, u64)] {
         let replaces = keys.first().is_some_and(|(key, _)| doubles.contains(key));
-        let (limit, mut bytes) = (choose_batch_bytes(&self.info), 0);
+        let limit = choose_batch_bytes(&self.info);
+        let mut bytes = 0;
         let fitting = keys.iter().take(BATCH_KEYS).take_while(|(key, size)| {
             bytes += size;
             bytes <= limit && doubles.contains(key) == replaces

@@ -89,7 +89,9 @@ async fn wait_for_plan<T>(
     session: &mut Session,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<Option<Plan<T>>> {
-    let (limit, start, mut printed) = (session.gossip_wait(), Instant::now(), None);
+    let limit = session.gossip_wait();
+    let start = Instant::now();
+    let mut printed = None;
     loop {
         match decide(session).await? {
             Ok(plan) => return Ok(Some(plan)),
@@ -146,10 +148,14 @@ pub(super) async fn carry_out<T: PartialEq>(
     attempts: Attempts<'_>,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<()> {
-    let (start, mut progress) = (Instant::now(), Progress::new(session.terminal));
-    let (mut sent_at, mut obstacles, mut errors) = (None, 0, 0);
+    let start = Instant::now();
+    let mut progress = Progress::new(session.terminal);
+    let mut sent_at = None;
+    let mut obstacles = 0;
+    let mut errors = 0;
     loop {
-        let (mut reason, mut obstacle) = (attempts.failure.to_owned(), None);
+        let mut reason = attempts.failure.to_owned();
+        let mut obstacle = None;
         match decide(session).await? {
             Ok(new) if new.terms != plan.terms => obstacle = Some(CHANGED.to_owned()),
             Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {

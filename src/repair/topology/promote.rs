@@ -106,7 +106,8 @@ async fn promote(
     plan: &Plan<Promotion>,
 ) -> Result<Option<Target>> {
     let terms = &plan.terms;
-    let (target, mut newcomer) = (find_address(session, id)?, None);
+    let target = find_address(session, id)?;
+    let mut newcomer = None;
     session.watch_as_announced(&target, Reliance::Keys).await?;
     if terms.method == Method::Handover && session.view.member(terms.primary).is_some_and(Member::is_up) {
         // If it fails during a handover, the replica is elected without the last writes.

@@ -13,7 +13,8 @@ use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop, list_nodes};
 use rce_diagnosis::operations::topology::set::{decide, is_secret};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
-    let (name, value) = (&arguments.name.to_ascii_lowercase(), &arguments.value);
+    let name = &arguments.name.to_ascii_lowercase();
+    let value = &arguments.value;
     if is_secret(name) {
         return Err(RepairError::Invalid(format!(
             "{name} is a password, and no password is an argument. Use redis-cli -x."

@@ -31,7 +31,9 @@ impl Tally {
         existing: &mut Vec<&'a SavedKey>,
         results: Vec<(Vec<usize>, Result<Vec<Outcome>>)>,
     ) -> Result<Option<String>> {
-        let (mut postponed, mut obstacle, mut failure) = (Vec::new(), None, None);
+        let mut postponed = Vec::new();
+        let mut obstacle = None;
+        let mut failure = None;
         for (indices, result) in results {
             let outcomes = match result {
                 Ok(outcomes) => outcomes,
