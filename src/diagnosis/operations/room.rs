@@ -46,7 +46,8 @@ pub enum Overflow {
 
 impl Overflow {
     pub fn from_info(node: impl Display, memory: MemoryUse, info: &Info) -> Self {
-        let (used, limit) = (format_bytes(memory.used), format_bytes(memory.limit.unwrap_or(0)));
+        let used = format_bytes(memory.used);
+        let limit = format_bytes(memory.limit.unwrap_or(0));
         let full = format!("{node} has no memory for more keys: it uses {used} of {limit}.");
         if memory.refuses_when_full() {
             return Self::Harmful(format!(

@@ -85,7 +85,8 @@ impl ServerState {
     /// Clients may delete many keys, as those of a queue. So without a flush, a dataset has vanished only if nothing is left.
     fn find_loss_since(&self, before: &Self) -> Option<String> {
         let removed = self.measure_growth(before, "expired_keys") + self.count_evicted_since(before);
-        let (expected, left) = (count_keys(&before.info).saturating_sub(removed), count_keys(&self.info));
+        let expected = count_keys(&before.info).saturating_sub(removed);
+        let left = count_keys(&self.info);
         (is_loss(expected, left) && (left == 0 || self.flushes.is_none()))
             .then(|| format!("had {}, and has {left}", format_keys(count_keys(&before.info))))
     }
@@ -124,7 +125,8 @@ mod tests {
             ("expired_keys:0\r\ndb0:keys=1000", "expired_keys:1000\r\ndb0:keys=0", 1, &[]),
             ("master_replid:1", "master_replid:2", 1, &[]),
         ] {
-            let (before, after) = (read(PRIMARY, Some(1)), read(&PRIMARY.replace(old, new), Some(flushes)));
+            let before = read(PRIMARY, Some(1));
+            let after = read(&PRIMARY.replace(old, new), Some(flushes));
             for reliance in [Process, Keys, Role, RoleAndKeys] {
                 let change = after.find_change_since(&before, reliance);
                 assert_eq!(change.is_some(), noticed.contains(&reliance), "{new} {reliance:?}: {change:?}");

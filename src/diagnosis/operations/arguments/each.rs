@@ -95,7 +95,8 @@ impl Repair {
 
     /// A single call with other nodes and files. Those for which no value is left are empty.
     fn with_varying(&self, values: impl IntoIterator<Item = String>) -> Self {
-        let (mut call, mut values) = (Self { each: false, ..self.clone() }, values.into_iter());
+        let mut call = Self { each: false, ..self.clone() };
+        let mut values = values.into_iter();
         let (names, file) = call.operation.borrow_varying();
         for name in names {
             *name = values.next().unwrap_or_default();

@@ -89,7 +89,8 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
 
     let rows = heir.cluster_nodes().into_iter().flat_map(|reply| &reply.table.rows);
     let listed = SlotSet::union_of(rows.map(|row| &row.slots)).intersection(&missing);
-    let (mut commands, has_ranges) = (Vec::new(), heir.has_feature(Feature::SlotRanges) != Some(false));
+    let mut commands = Vec::new();
+    let has_ranges = heir.has_feature(Feature::SlotRanges) != Some(false);
     commands.extend(write_slot_command(target, "DELSLOTS", &listed, has_ranges));
     commands.extend(write_slot_command(target, "ADDSLOTS", &missing, has_ranges));
     // The other nodes accept a claim on the slots of another node only with a higher epoch.
@@ -111,7 +112,8 @@ pub fn decide_alone(node: &Server, slots: &SlotSet, has_ranges: bool) -> Decisio
 
 /// The requested slots, without those that a working primary has taken over from `--from`.
 fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, Stop> {
-    let (mut wanted, mut serving) = (request.slots.clone(), Vec::new());
+    let mut wanted = request.slots.clone();
+    let mut serving = Vec::new();
     let from = request.from.map(|id| find_member(view, id)).transpose()?;
     for owner in view.owners().filter(|it| Some(it.id) != request.to && !it.slots.is_disjoint(&request.slots))
     {
@@ -159,7 +161,8 @@ fn choose_heir(
     if let Some(heir) = named.filter(|_| slots.is_empty()) {
         return Ok(heir.id);
     }
-    let (mut showing, mut hiding) = (Vec::new(), Vec::new());
+    let mut showing = Vec::new();
+    let mut hiding = Vec::new();
     for member in view.members.iter().filter(|member| Some(member.id) != request.from) {
         match census.get(&member.id) {
             Some(places) if !places.slots.is_disjoint(slots) => showing.push(member),

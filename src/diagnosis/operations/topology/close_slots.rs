@@ -167,8 +167,10 @@ pub fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<String> {
 /// Decides how to remove the marks of an owner that keeps its slots, and the marks that other nodes have for its slots.
 pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decision {
     let owner = find_primary(view, owner)?;
-    let (mut commands, mut cautions, mut open, mut replicas) =
-        (Vec::new(), Vec::new(), SlotSet::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut cautions = Vec::new();
+    let mut open = SlotSet::new();
+    let mut replicas = Vec::new();
     let mut risks = Vec::new();
     for node in &view.members {
         for mark in list_marks(node).filter(|mark| node.id == owner.id || owner.slots.contains(mark.slot)) {

@@ -19,7 +19,8 @@ pub fn decide(
     if wanted.is_empty() {
         return Err(Stop::Refuse("The source has no function libraries.".to_owned()));
     }
-    let (mut commands, mut cautions) = (Vec::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut cautions = Vec::new();
     for (id, present) in nodes {
         let (node, target) = find_replying(view, *id)?;
         if wanted.iter().all(|(name, code)| present.get(name) == Some(code)) {

@@ -69,7 +69,9 @@ impl fmt::Display for Server {
 /// Decides how to introduce nodes to a guide. It is done when each node and the guide reach each other, and no replica calls an
 /// old address.
 pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision {
-    let (mut commands, mut unmet, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut unmet = Vec::new();
+    let mut waiting = Vec::new();
     for node in nodes.iter().filter(|node| node.id != guide.id) {
         require_same_cluster(view, guide, node, nodes)?;
         if !guide.reaches(node) || !guide.lists_address_of(node) || node.row_of(guide.id).is_none() {

@@ -32,7 +32,8 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     if primary.has_hold() {
         return Err(Stop::Refuse(format!("{primary} holds back full syncs, so {node} would stay empty.")));
     }
-    let (own, left) = (node.keys().unwrap_or(0), primary.keys().unwrap_or(0));
+    let own = node.keys().unwrap_or(0);
+    let left = primary.keys().unwrap_or(0);
     let summary = format!("{node} is reset, and copies {primary} again.");
     let mut plan = Plan::new(summary, vec![NodeCommand::new(target, "CLUSTER RESET")], primary.id);
     let others = replicas_in_sync(view, primary).filter(|other| other.id != node.id).count();

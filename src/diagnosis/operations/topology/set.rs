@@ -16,7 +16,8 @@ pub fn is_secret(name: &str) -> bool {
 
 /// Decides how to change a setting on the named nodes, in their order, or else on all that reply. `name` is in lower case.
 pub fn decide(view: &ClusterView, name: &str, value: &str, named: &[NodeId]) -> Decision {
-    let (mut ids, mut cautions) = (named.to_vec(), Vec::new());
+    let mut ids = named.to_vec();
+    let mut cautions = Vec::new();
     if named.is_empty() {
         let (mut replying, silent): (Vec<_>, Vec<_>) = view.members.iter().partition(|member| member.is_up());
         // A higher limit must reach the replicas before their primary uses it.
@@ -29,7 +30,9 @@ pub fn decide(view: &ClusterView, name: &str, value: &str, named: &[NodeId]) -> 
     if name == FULL_COVERAGE && value.eq_ignore_ascii_case("yes") {
         require_full_coverage(view)?;
     }
-    let (mut commands, mut harmed_owners, mut harmed_others) = (Vec::new(), Vec::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut harmed_owners = Vec::new();
+    let mut harmed_others = Vec::new();
     for id in ids {
         let (node, target) = match view.member(id).filter(|node| node.is_up()) {
             // A node that loads its data accepts settings.
