@@ -92,9 +92,10 @@ impl Access {
             sources.file = None;
             sources.environment.remove(&format!("{}CONFIG__FILE", config::PREFIX));
         }
-        let mut this = match sources.names_clusters() {
-            true => Self::from_configuration(sources, addresses)?,
-            false => Self::from_arguments(sources, addresses)?,
+        let mut this = if sources.names_clusters() {
+            Self::from_configuration(sources, addresses)?
+        } else {
+            Self::from_arguments(sources, addresses)?
         };
         this.host_names = nodes.iter().copied().filter(|it| is_host_name(it)).cloned().collect();
         this.username = username.or(this.cluster.service.operator.username.clone()).unwrap_or(this.username);
@@ -168,7 +169,7 @@ impl Access {
 
     /// A connector for one server. Without `may_use_tls` it connects in plain text.
     pub(super) fn create_connector(&self, target: &Target, may_use_tls: bool) -> Connector {
-        let tls = self.cluster.tls.clone().filter(|_| may_use_tls);
+        let tls = if may_use_tls { self.cluster.tls.clone() } else { None };
         let cluster = Cluster { credentials: self.login_for(target), tls, ..self.cluster.clone() };
         Connector::new(Arc::new(cluster), CONNECT_TIMEOUT.max(self.poll.timeout), Resolver::system())
     }
@@ -180,20 +181,17 @@ impl Access {
     }
 
     fn with_seeds(cluster: Cluster, config: Config, further_seeds: Vec<Target>) -> Self {
-        let (operator_login, configured_nodes, unneeded, host_names) = Default::default();
-        let poll = config.poll;
-        let exporter = Some(config.web);
         Self {
             cluster,
-            poll,
+            poll: config.poll,
             further_seeds,
-            operator_login,
+            operator_login: None,
             username: "default".to_owned(),
             has_password_from_input: false,
-            configured_nodes,
-            unneeded,
-            host_names,
-            exporter,
+            configured_nodes: Default::default(),
+            unneeded: Default::default(),
+            host_names: Default::default(),
+            exporter: Some(config.web),
         }
     }
 
@@ -308,7 +306,9 @@ fn list_addresses(command: &Repair, nodes: &[&String], has_configuration: bool) 
     // A person who fills in an address writes no scheme.
     if addresses.iter().any(|name| name.starts_with(TLS_SCHEME)) {
         let plain = addresses.iter_mut().filter(|name| !name.contains("://") && !name.starts_with('/'));
-        plain.for_each(|name| name.insert_str(0, TLS_SCHEME));
+        for name in plain {
+            name.insert_str(0, TLS_SCHEME);
+        }
     }
     if addresses.is_empty() && !has_configuration {
         return nodes.iter().copied().filter(|name| !is_id(name)).cloned().collect();

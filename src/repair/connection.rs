@@ -141,7 +141,9 @@ impl Connection {
         commands: &[impl AsRef<[W]>],
     ) -> Result<Vec<Reply>> {
         let mut pipeline = Pipeline::default();
-        commands.iter().for_each(|words| pipeline.push(words.as_ref()));
+        for words in commands {
+            pipeline.push(words.as_ref());
+        }
         self.send(&pipeline).await?;
         let mut replies = Vec::with_capacity(commands.len());
         for _ in commands {
@@ -270,9 +272,10 @@ impl Connection {
             }
             let arrived =
                 timeout(self.patience, async { self.stream.fill_buf().await.map(<[u8]>::len) }).await;
-            if arrived.map_err(|_| self.time_out("waiting for a reply"))?.map_err(|error| self.lose(error))?
-                == 0
-            {
+            let bytes = arrived
+                .map_err(|_| self.time_out("waiting for a reply"))?
+                .map_err(|error| self.lose(error))?;
+            if bytes == 0 {
                 return Err(self.lose("the server has closed the connection"));
             }
         }

@@ -65,7 +65,8 @@ pub(super) async fn ask_and_release(
             .note("A replica that needs a full sync then deletes its keys.");
         announcement.cautions.extend(describe_endangered_replica(&view, target));
         if !session.confirm(&announce_change(announcement, target, now, now.to_released(&view))).await? {
-            return release(session, target).await.map(|()| true);
+            release(session, target).await?;
+            return Ok(true);
         }
     }
 }

@@ -66,7 +66,8 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     session.add_marks(&node, &orphans.abandoned);
     check_owners(session, id, &slots)?;
     let mut scanner = KeyScanner::new(orphans.server, &orphans.info, session.terminal);
-    (scanner.importing, scanner.reads_only_importing) = (slots.clone(), true);
+    scanner.importing = slots.clone();
+    scanner.reads_only_importing = true;
     let mut restorer = Restorer::start(session).await?;
     let mut obstacle = None;
     while let Some(batch) = scanner.read_batch().await? {

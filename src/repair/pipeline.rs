@@ -73,9 +73,9 @@ pub(super) fn pack_command(bytes: &mut Vec<u8>, words: &[impl AsRef<[u8]>]) {
 pub(super) fn name_command(words: &[impl AsRef<[u8]>]) -> String {
     let mut words = words.iter().map(|word| String::from_utf8_lossy(word.as_ref()));
     let first = words.next().unwrap_or_default();
-    match words.next().filter(|_| CONTAINERS.contains(&&*first)) {
-        Some(second) => format!("{first} {second}"),
-        None => first.into_owned(),
+    match words.next() {
+        Some(second) if CONTAINERS.contains(&&*first) => format!("{first} {second}"),
+        _ => first.into_owned(),
     }
 }
 

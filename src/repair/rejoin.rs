@@ -116,14 +116,18 @@ async fn find_holders(session: &mut Session, arguments: &Rejoin) -> Result<Vec<(
         let is_silent = session.view.members.iter().any(|member| {
             !member.is_up() && member.query_error().is_some() && member.replies_at() == Some(&target)
         });
-        targets.extend((!is_silent).then_some(target));
+        if !is_silent {
+            targets.insert(target);
+        }
     }
     let mut held = Vec::new();
     for target in targets {
         match async { hold::read_settings(&mut session.connect(&target).await?).await }.await {
             Ok(settings) => {
                 session.record_hold(&target, settings.is_hold());
-                held.extend(settings.is_hold().then_some((target, settings)));
+                if settings.is_hold() {
+                    held.push((target, settings));
+                }
             }
             Err(RepairError::NoReply { .. }) => {
                 session.print(format!("{target} does not reply, so it may still have a hold."));

@@ -217,12 +217,15 @@ async fn list_needed_settings(server: &mut Connection, info: &Info) -> Result<Ve
     }
     if info.text("cluster_enabled") == Some("1") {
         let state = Info::parse(&server.call_for_text(&["CLUSTER", "INFO"]).await?);
-        wanted.extend((state.text("cluster_state") != Some("ok")).then_some("cluster-allow-reads-when-down"));
+        if state.text("cluster_state") != Some("ok") {
+            wanted.push("cluster-allow-reads-when-down");
+        }
     }
     let mut needed = Vec::new();
     for name in wanted {
         match server.read_setting(name).await {
-            Ok(value) => needed.extend((value.as_deref() == Some("no")).then_some(name)),
+            Ok(Some(value)) if value == "no" => needed.push(name),
+            Ok(_) => {}
             // A managed service has no CONFIG. If it refuses the reads, that is the error to report.
             Err(RepairError::ErrorReply { .. }) => {}
             Err(error) => return Err(error),

@@ -120,7 +120,8 @@ async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str)
         }
         let keys = info.unsigned("current_save_keys_processed");
         if keys != written {
-            (end, written) = (Instant::now() + STALL_LIMIT, keys);
+            end = Instant::now() + STALL_LIMIT;
+            written = keys;
         }
         if Instant::now() >= end {
             return Err(RepairError::Failed(format!(

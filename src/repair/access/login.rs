@@ -26,7 +26,8 @@ impl Access {
         }
         terminal.print_error(&error.to_string());
         let Some((username, password)) = terminal.ask_for_login(&self.username).await else { return false };
-        (self.username, self.has_password_from_input) = (username, true);
+        self.username = username;
+        self.has_password_from_input = true;
         self.set_password(Secret::Value(password));
         true
     }

@@ -65,21 +65,17 @@ impl KeyWriter {
     }
 
     fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String, way_out: &str) -> Self {
-        let way_out = way_out.to_owned();
         let state_bytes = unfinished.as_deref().map_or(0, measure_state);
-        let output = File::from_std(file);
-        let pending = Vec::new();
-        let checksum = Crc::new();
         Self {
-            output,
+            output: File::from_std(file),
             unfinished,
             name,
-            pending,
+            pending: Vec::new(),
             database: 0,
-            checksum,
+            checksum: Crc::new(),
             keys: 0,
             is_within_keys: false,
-            way_out,
+            way_out: way_out.to_owned(),
             state_bytes,
         }
     }
@@ -114,7 +110,8 @@ impl KeyWriter {
         database: u32,
         keys: impl IntoIterator<Item = &'a SavedKey>,
     ) -> Result<()> {
-        if std::mem::replace(&mut self.database, database) != database {
+        if self.database != database {
+            self.database = database;
             pack_command(&mut self.pending, &["SELECT", &database.to_string()]);
         }
         self.is_within_keys = true;
@@ -123,7 +120,8 @@ impl KeyWriter {
         for part in pack_restores(keys.iter().copied()) {
             self.write(&part).await?;
         }
-        (self.keys, self.is_within_keys) = (self.keys + keys.len() as u64, false);
+        self.keys += keys.len() as u64;
+        self.is_within_keys = false;
         Ok(())
     }
 

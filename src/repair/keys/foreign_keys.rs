@@ -60,8 +60,12 @@ pub(crate) async fn count_foreign_keys(
 
 /// The keys in these slots, in all databases.
 pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &SlotSet) -> Result<u64> {
+    if slots.is_empty() {
+        return Ok(0);
+    }
+
     let mut total = 0;
-    for database in list_databases(info).into_iter().filter(|_| !slots.is_empty()) {
+    for database in list_databases(info) {
         server.select(database).await?;
         total += count_slots(server, slots).await?.0.iter().map(|(_, keys)| keys).sum::<u64>();
     }

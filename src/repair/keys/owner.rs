@@ -70,13 +70,8 @@ impl Owner {
     ) -> Result<Vec<Outcome>> {
         match self.server.select(database).await {
             Err(RepairError::ErrorReply { code, .. }) if code == "ERR" => {
-                return Ok(vec![
-                    Outcome::Rejected(format!(
-                        "{} has no database {database}",
-                        self.server.target
-                    ));
-                    keys.len()
-                ]);
+                let reason = format!("{} has no database {database}", self.server.target);
+                return Ok(vec![Outcome::Rejected(reason); keys.len()]);
             }
             result => result?,
         }
@@ -88,16 +83,18 @@ impl Owner {
             let count = match self.count_fitting(&sizes[done..], terminal, question).await {
                 Ok(count) => count,
                 Err(RepairError::Refused(Refusal::Risk(text))) => {
-                    missing[done..]
-                        .iter()
-                        .for_each(|index| outcomes[*index] = Outcome::Refused(text.clone()));
+                    for index in &missing[done..] {
+                        outcomes[*index] = Outcome::Refused(text.clone());
+                    }
                     break;
                 }
                 Err(error) => return Err(error),
             };
             let part = &missing[done..done + count];
             let results = self.send_keys(&Vec::from_iter(part.iter().map(|index| keys[*index]))).await?;
-            part.iter().zip(results).for_each(|(index, outcome)| outcomes[*index] = outcome);
+            for (index, outcome) in part.iter().zip(results) {
+                outcomes[*index] = outcome;
+            }
             done += count;
         }
         Ok(outcomes)

@@ -50,15 +50,14 @@ impl Restorer {
             let mut owner = session.connect(&target).await?;
             session.set_temporarily(&mut owner, FULL_COVERAGE, "no").await?;
         }
-        let (owners, unmoved, question, receipts, tally) = Default::default();
         Ok(Self {
             routes: Routes::from_view(&session.view),
-            owners,
-            unmoved,
-            question,
-            receipts,
+            owners: BTreeMap::new(),
+            unmoved: BTreeMap::new(),
+            question: Default::default(),
+            receipts: Receipts::default(),
             progress: Progress::new(session.terminal),
-            tally,
+            tally: Tally::default(),
         })
     }
 
@@ -87,7 +86,9 @@ impl Restorer {
             self.progress.report(|| format!("Waiting: {obstacle}."));
             tokio::time::sleep(PAUSE).await;
             self.routes = Routes::from_view(&*session.look().await);
-            (self.owners, self.unmoved, has_waited) = (BTreeMap::new(), BTreeMap::new(), true);
+            self.owners.clear();
+            self.unmoved.clear();
+            has_waited = true;
         }
         if has_waited {
             session.check_watched().await?;
@@ -207,14 +208,19 @@ impl Restorer {
                 continue;
             }
             match server.call(&[&b"FUNCTION"[..], b"LOAD", code]).await {
-                Ok(_) => (is_loaded, session.has_changed) = (true, true),
+                Ok(_) => {
+                    is_loaded = true;
+                    session.has_changed = true;
+                }
                 Err(RepairError::ErrorReply { node, text, .. }) => {
                     self.tally.reject(format!("the library {name}: {node}: {text}"));
                 }
                 Err(error) => return Err(error),
             }
         }
-        self.tally.libraries += u64::from(is_loaded);
+        if is_loaded {
+            self.tally.libraries += 1;
+        }
         Ok(())
     }
 }

@@ -84,7 +84,9 @@ impl KeyScanner {
         }
         let Some(&database) = self.databases.front() else { return Ok(None) };
         self.server.select(database).await?;
-        if let Some(cursor) = self.cursor.filter(|_| self.listed.is_empty()) {
+        if self.listed.is_empty()
+            && let Some(cursor) = self.cursor
+        {
             self.list_keys(cursor).await?;
         }
         let mut bytes = 0;

@@ -21,7 +21,11 @@ impl Session {
         for (name, is_seed) in seeds.chain(receivers) {
             // A member that does not reply is awaited by the operation. Another server may have taken its address, though.
             let is_member = find_node(&self.view, name).is_ok_and(|node| node.replaced_by.is_none());
-            let Some(target) = parse_target(name).filter(|_| !is_member) else { continue };
+            if is_member {
+                continue;
+            }
+
+            let Some(target) = parse_target(name) else { continue };
             let target = self.access.translate(target);
             let table = async { self.connect(&target).await?.read_table().await }.await;
             let is_foreign = match &table {
@@ -49,7 +53,7 @@ impl Session {
         let is_in_cluster = info.text("cluster_enabled") == Some("1");
         let table = if is_in_cluster { Some(server.read_table().await?) } else { None };
         let is_member = table.as_ref().is_some_and(|table| self.view.member(table.myself).is_some());
-        let name = self.access.find_configured_name().filter(|_| is_member);
+        let name = if is_member { self.access.find_configured_name() } else { None };
         Ok(Origin::new(server.target.to_string(), info, table.as_ref(), name, wall_time())
             .with_counters(&self.view))
     }

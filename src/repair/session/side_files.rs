@@ -85,7 +85,9 @@ impl Session {
                 format_keys(file.keys)
             ));
             let seed = self.view.any_replying_member().and_then(|node| self.write_address(node));
-            if let Some(seed) = seed.filter(|_| self.is_disturbed) {
+            if self.is_disturbed
+                && let Some(seed) = seed
+            {
                 self.way_forward.push(Operation::Restore(Restore {
                     source: file.name.clone(),
                     seed,

@@ -20,7 +20,8 @@ impl Session {
             seed: seed.unwrap_or_else(|| node.to_owned()),
             if_lost: false,
         });
-        let [save, restore] = [save, restore].map(|operation| self.write_without_terminal(operation));
+        let save = self.write_without_terminal(save);
+        let restore = self.write_without_terminal(restore);
         match self.access.write_login_by_input() {
             Some(login) => [
                 format!("  $ printf '%s\\n' \"$PASSWORD\" | {save} {login} > {file}"),
@@ -48,7 +49,9 @@ impl Session {
         for flag in self.access_flags.iter().filter(|flag| *flag != "--yes") {
             let is_login =
                 [PASSWORD_FILE, "--cluster.username", "--user"].iter().any(|name| flag.starts_with(name));
-            words.extend((!is_login || !has_other_login).then(|| flag.clone()));
+            if !is_login || !has_other_login {
+                words.push(flag.clone());
+            }
         }
         words.join(" ") + " --yes"
     }

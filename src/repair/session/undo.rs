@@ -86,9 +86,9 @@ impl Session {
                     .intersection(&find_importing_slots(table))
                     .difference(&find_arriving_slots(&view, table.myself));
             }
-            slots.iter().for_each(|slot| {
+            for slot in slots.iter() {
                 self.add_undo(&target, &["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"]);
-            });
+            }
         }
     }
 
@@ -127,10 +127,11 @@ impl Session {
 
     /// Records whether a server has a hold that must be named if the run fails.
     pub(crate) fn record_hold(&mut self, target: &Target, is_held: bool) {
-        match is_held {
-            true => self.leftovers.holds.insert(target.clone()),
-            false => self.leftovers.holds.remove(target),
-        };
+        if is_held {
+            self.leftovers.holds.insert(target.clone());
+        } else {
+            self.leftovers.holds.remove(target);
+        }
     }
 
     /// Sets or removes the sentence about a subject that is printed if the run fails, such as what it has done so far.
@@ -159,7 +160,9 @@ impl Session {
         let closed =
             self.close_files(result.is_ok()).await.inspect_err(|error| print_error(&error.to_string()));
         let Some(error) = result.and(closed).err().filter(|error| error.exit_code() != 0) else { return 0 };
-        self.leftovers.notes.values().for_each(|note| self.terminal.print_error(note));
+        for note in self.leftovers.notes.values() {
+            self.terminal.print_error(note);
+        }
         for target in &self.leftovers.holds {
             let name = quote_for_shell(&target.to_string()).into_owned();
             print_error(&format!(

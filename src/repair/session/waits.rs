@@ -208,7 +208,8 @@ impl LoadingWait {
     async fn goes_on(&mut self, name: &str, info: Option<&Info>) -> bool {
         let loaded_bytes = info.and_then(|info| info.unsigned("loading_loaded_bytes"));
         if loaded_bytes > self.loaded_bytes {
-            (self.end, self.loaded_bytes) = (Instant::now() + NODE_WAIT, loaded_bytes);
+            self.end = Instant::now() + NODE_WAIT;
+            self.loaded_bytes = loaded_bytes;
         }
         self.progress.report(|| match loaded_bytes {
             Some(bytes) => format!("{name} has loaded {}.", format_bytes(bytes)),

@@ -90,7 +90,9 @@ impl Session {
             (Operation::Rejoin(_), Some(group)) => group.to_repeated_call(),
             _ => Repair { operation: operation.clone(), ..self.command.clone() },
         };
-        call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
+        for name in call.operation.list_primaries() {
+            self.name_successor(name);
+        }
         if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
             assign.to.take_if(|name| self.has_left_with_unowned_keys(name));
         }
@@ -127,7 +129,7 @@ impl Session {
     /// Whether a node had keys but no slots, and does not reply now. It may come back, or its replica may claim the slots of the keys.
     fn has_left_with_unowned_keys(&self, name: &str) -> bool {
         find_node(&self.first_view, name).is_ok_and(|node| {
-            node.keys() > Some(0)
+            node.keys().is_some_and(|keys| keys > 0)
                 && !node.owns_slots()
                 && !self.view.member(node.id).is_some_and(Member::is_up)
         })

@@ -15,7 +15,7 @@ const FAILURE: &str = "Not all nodes accept the new owner. Compare CLUSTER NODES
 
 pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()> {
     let is_dissolved = session.view.members.len() <= 1 && arguments.from.is_none();
-    if let Some(target) = arguments.to.as_deref().and_then(parse_target).filter(|_| is_dissolved) {
+    if is_dissolved && let Some(target) = arguments.to.as_deref().and_then(parse_target) {
         let info = session.wait_for_server(&target, true).await?.read_info().await?;
         let has_ranges = Feature::SlotRanges.is_in(&info) != Some(false);
         if read_server(session, &target).await?.rows.len() == 1 {

@@ -99,10 +99,11 @@ async fn describe_keys(
         migration.select(database).await?;
         for slot in plan.terms.iter() {
             for (key, size) in migration.measure_keys(slot).await? {
-                (keys, bytes) = (keys + 1, bytes + size);
-                huge.extend(
-                    (size >= HUGE_KEY).then(|| format!("{} ({})", quote_key(&key), format_bytes(size))),
-                );
+                keys += 1;
+                bytes += size;
+                if size >= HUGE_KEY {
+                    huge.push(format!("{} ({})", quote_key(&key), format_bytes(size)));
+                }
             }
         }
     }
@@ -166,7 +167,8 @@ async fn move_slots(
                 let batch = migration.choose_batch(rest, doubles);
                 move_batch(session, &mut migration, &mut replicas, batch, doubles.contains(&batch[0].0))
                     .await?;
-                (rest, moved) = (&rest[batch.len()..], moved + batch.len());
+                rest = &rest[batch.len()..];
+                moved += batch.len();
                 progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
             // The owner deletes the keys that it has in a slot when it learns that the slot has moved.

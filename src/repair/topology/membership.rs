@@ -61,7 +61,9 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
         }
         for node in &nodes {
             let keyspace = session.connect(&node.target).await?.call_for_text(&["INFO", "keyspace"]).await?;
-            filled.extend(keyspace.contains(":keys=").then_some(node.id));
+            if keyspace.contains(":keys=") {
+                filled.push(node.id);
+            }
         }
         Ok(meet::decide_as_replicas(&session.view, &guide, &nodes, &filled))
     };
@@ -89,7 +91,12 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
     let met_at = Cell::new(None);
     let decide_lastingly = async |session: &Session| {
         let decision = decide(session).await?;
-        met_at.set(matches!(decision, Err(Stop::Done(_))).then(|| met_at.get().unwrap_or_else(Instant::now)));
+        if !matches!(decision, Err(Stop::Done(_))) {
+            met_at.set(None);
+        } else if met_at.get().is_none() {
+            met_at.set(Some(Instant::now()));
+        }
+
         let is_recent = met_at.get().is_some_and(|at| at.elapsed() < proof);
         Ok(if is_recent { Err(Stop::Wait(failure.to_owned())) } else { decision })
     };

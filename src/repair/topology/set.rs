@@ -28,10 +28,11 @@ pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
         };
         let old = read_values(session, name, &plan.commands).await?;
         if old.keys().all(|old| old == value) {
-            let done = [describe_values(name, &old)]
-                .into_iter()
-                .chain(plan.cautions.into_iter().filter(|_| named.is_empty()));
-            return Ok(Err(Stop::Done(Vec::from_iter(done).join(" "))));
+            let mut sentences = vec![describe_values(name, &old)];
+            if named.is_empty() {
+                sentences.extend(plan.cautions);
+            }
+            return Ok(Err(Stop::Done(sentences.join(" "))));
         }
         plan.summary += &format!(" Now {}", describe_values("it", &old));
         Ok(Ok(plan))
