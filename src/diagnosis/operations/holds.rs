@@ -89,7 +89,9 @@ impl SyncSettings {
     /// setting at a time. It gets the delay first, because that has the old values.
     pub fn to_commands(self, wanted: Self) -> Vec<Vec<String>> {
         let mut pairs = vec![[DELAY.to_owned(), wanted.delay.to_string()]];
-        if let Some(number) = wanted.max_replicas.filter(|_| self.max_replicas != wanted.max_replicas) {
+        if self.max_replicas != wanted.max_replicas
+            && let Some(number) = wanted.max_replicas
+        {
             pairs.push([MAX_REPLICAS.to_owned(), number.to_string()]);
         }
         if wanted.is_diskless != self.is_diskless {

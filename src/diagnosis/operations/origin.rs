@@ -73,7 +73,7 @@ impl Origin {
         for member in &view.members {
             if let Some(info) = member.info()
                 && info.text("master_replid") == Some(&self.replid)
-                && info.unsigned("master_repl_offset") <= Some(self.offset)
+                && info.unsigned("master_repl_offset").is_none_or(|offset| offset <= self.offset)
             {
                 self.counters.extend(Counters::from_member(member));
             }

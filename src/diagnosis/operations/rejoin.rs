@@ -68,7 +68,11 @@ pub fn describe_missed_hold(
     let is_replica = |target| {
         view.members.iter().any(|it| it.replies_at() == Some(target) && !it.is_primary() && it.id != id)
     };
-    let (holder, _) = held.first().filter(|_| held.iter().all(|(holder, _)| is_replica(holder)))?;
+    if !held.iter().all(|(holder, _)| is_replica(holder)) {
+        return None;
+    }
+
+    let (holder, _) = held.first()?;
     Some(format!(
         "The hold was on {holder}, which is no primary, and {node} copies {primary}. Keys that only {node} had are not restored."
     ))

@@ -56,7 +56,8 @@ impl Overflow {
         }
         let text =
             format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)));
-        if info.unsigned("evicted_keys") > Some(0) { Self::Usual(text) } else { Self::Harmful(text) }
+        let has_evicted = info.unsigned("evicted_keys").is_some_and(|keys| keys > 0);
+        if has_evicted { Self::Usual(text) } else { Self::Harmful(text) }
     }
 }
 

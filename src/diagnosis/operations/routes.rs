@@ -68,7 +68,9 @@ impl Routes {
     }
 
     fn add(&mut self, slots: impl IntoIterator<Item = u16>, route: Route) {
-        slots.into_iter().for_each(|slot| self.by_slot[usize::from(slot)] = self.routes.len());
+        for slot in slots {
+            self.by_slot[usize::from(slot)] = self.routes.len();
+        }
         self.routes.push(route);
     }
 
@@ -86,8 +88,11 @@ pub fn list_owners_awaiting_coverage(view: &ClusterView) -> Vec<Target> {
             && view.find_presence(owner) == Presence::Connected
     };
     let is_waiting = view.coverage.count_uncovered() > 0 && Votes::from_working(view).has_quorum();
-    let owners = view.owners().filter(|_| is_waiting);
-    owners.filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
+    if !is_waiting {
+        return Vec::new();
+    }
+
+    view.owners().filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
 }
 
 /// Where a primary takes writes, or why it takes none.

@@ -46,9 +46,9 @@ impl ServerState {
         Some(Self { info: member.info()?.clone(), flushes })
     }
 
-    /// Whether it has been flushed since its start.
+    /// Whether the server has been flushed since its start.
     pub fn was_flushed(&self) -> bool {
-        self.flushes > Some(0)
+        self.flushes.is_some_and(|flushes| flushes > 0)
     }
 
     /// The keys that it has evicted since an earlier moment.
@@ -77,9 +77,10 @@ impl ServerState {
         if reliance != Reliance::Process && before.flushes.is_some() && self.flushes > before.flushes {
             return Some("was flushed".to_owned());
         }
-        matches!(reliance, Reliance::Keys | Reliance::RoleAndKeys)
-            .then(|| self.find_loss_since(before))
-            .flatten()
+        match reliance {
+            Reliance::Keys | Reliance::RoleAndKeys => self.find_loss_since(before),
+            Reliance::Process | Reliance::Role => None,
+        }
     }
 
     /// Clients may delete many keys, as those of a queue. So without a flush, a dataset has vanished only if nothing is left.

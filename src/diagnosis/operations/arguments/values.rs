@@ -13,7 +13,7 @@ const WITHOUT_LOGIN: &str =
 pub(super) fn parse_node(text: &str) -> Result<String, String> {
     // In a node table, a host name follows the comma. A further address must not be taken for one.
     let is_list = text.split_once(',').is_some_and(|(_, rest)| rest.contains(':') && !rest.contains('='));
-    if let Some(address) = Address::from_node_table(text).filter(|_| !is_list) {
+    if !is_list && let Some(address) = Address::from_node_table(text) {
         return Ok(address.to_string());
     }
     let is_socket = text.starts_with("unix:///") || text.starts_with('/');
@@ -26,7 +26,8 @@ pub(super) fn parse_node(text: &str) -> Result<String, String> {
 /// Accepts any text, unless it is an address with a password: `user:password@host`, or a URL with a login or a query.
 pub(super) fn parse_source(text: &str) -> Result<String, String> {
     let (is_url, rest) = text.split_once("://").map_or((false, text), |(_, rest)| (true, rest));
-    let login = rest.rsplit_once('@').filter(|_| !rest.starts_with(['/', '.']));
+    let is_path = rest.starts_with(['/', '.']);
+    let login = if is_path { None } else { rest.rsplit_once('@') };
     let has_login =
         login.is_some_and(|(login, host)| is_url || login.contains(':') || host.parse::<Address>().is_ok());
     let has_query =
@@ -44,6 +45,7 @@ pub(super) fn parse_path(text: &str) -> Result<PathBuf, String> {
 
 /// Parses `0-5460,7000`.
 pub(super) fn parse_slots(text: &str) -> Result<SlotSet, String> {
-    let ranges = text.split(',').map(|range| parse_slot_range(range).filter(|_| is_slot_range(range)));
+    let ranges =
+        text.split(',').map(|range| if is_slot_range(range) { parse_slot_range(range) } else { None });
     ranges.collect::<Option<_>>().ok_or_else(|| "wanted slots from 0 to 16383, as in 0-5460,7000".to_owned())
 }

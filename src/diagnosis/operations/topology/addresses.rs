@@ -14,5 +14,9 @@ pub fn find_former_holder(view: &ClusterView, name: &str) -> Option<NodeId> {
         Some(own) => *own == target,
         None => view.followers(member.id).any(is_called),
     });
-    holders.next().filter(|_| holders.next().is_none()).map(|member| member.id)
+    let first = holders.next()?;
+    if holders.next().is_some() {
+        return None;
+    }
+    Some(first.id)
 }

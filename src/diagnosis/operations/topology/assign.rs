@@ -94,7 +94,9 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
     commands.extend(write_slot_command(target, "DELSLOTS", &listed, has_ranges));
     commands.extend(write_slot_command(target, "ADDSLOTS", &missing, has_ranges));
     // The other nodes accept a claim on the slots of another node only with a higher epoch.
-    commands.extend(is_contested.then(|| NodeCommand::new(target, "CLUSTER BUMPEPOCH")));
+    if is_contested {
+        commands.push(NodeCommand::new(target, "CLUSTER BUMPEPOCH"));
+    }
     let summary = format!("{heir} gets {} ({slots}).", format_count(slots.len(), "slot"));
     Ok(Plan { cautions, ..Plan::new(summary, commands, heir.id) })
 }
@@ -158,7 +160,9 @@ fn choose_heir(
     // A replica that takes over in a shard without slots claims only those of its keys.
     let has_begun = named.is_some_and(|heir| heir.was_promoted() && !heir.slots.is_disjoint(slots));
     let slots = &named.map_or_else(|| slots.clone(), |heir| slots.difference(&heir.slots));
-    if let Some(heir) = named.filter(|_| slots.is_empty()) {
+    if let Some(heir) = named
+        && slots.is_empty()
+    {
         return Ok(heir.id);
     }
     let mut showing = Vec::new();
@@ -202,8 +206,9 @@ fn choose_heir(
 
 /// Succeeds unless a replica has keys in a shard that has neither slots nor a primary that replies.
 fn require_no_stray_replica(view: &ClusterView) -> Result<(), Stop> {
-    for replica in view.members.iter().filter(|member| !member.is_primary() && member.keys() > Some(0)) {
-        if !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots()) {
+    for replica in view.members.iter().filter(|member| !member.is_primary()) {
+        let has_keys = replica.keys().is_some_and(|keys| keys > 0);
+        if has_keys && !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots()) {
             return Err(Stop::Refuse(format!(
                 "The replica {replica} may have the keys of these slots. Run `repair promote {replica} --without-election` first."
             )));
@@ -216,7 +221,9 @@ fn require_abandoned(view: &ClusterView, owner: &Member, is_gone: bool) -> Resul
     if !owner.owns_slots() {
         return Ok(());
     }
-    if let Some(replica) = list_replicas(view, owner).find(|it| it.keys() > Some(0) || it.is_loading()) {
+    let may_have_keys =
+        |replica: &&Member| replica.keys().is_some_and(|keys| keys > 0) || replica.is_loading();
+    if let Some(replica) = list_replicas(view, owner).find(may_have_keys) {
         return Err(Stop::Refuse(format!(
             "The replica {replica} has keys of {owner}. Run `repair promote {replica} --replaces {owner}` instead."
         )));
@@ -226,9 +233,14 @@ fn require_abandoned(view: &ClusterView, owner: &Member, is_gone: bool) -> Resul
 
 /// Writes `CLUSTER ADDSLOTS` or `CLUSTER DELSLOTS`, with ranges if the server takes them. `None` without slots.
 fn write_slot_command(target: &Target, name: &str, slots: &SlotSet, has_ranges: bool) -> Option<NodeCommand> {
-    let line = match has_ranges {
-        true => format!("CLUSTER {name}RANGE {}", slots.to_range_arguments()),
-        false => format!("CLUSTER {name} {}", slots.iter().join(" ")),
+    if slots.is_empty() {
+        return None;
+    }
+
+    let line = if has_ranges {
+        format!("CLUSTER {name}RANGE {}", slots.to_range_arguments())
+    } else {
+        format!("CLUSTER {name} {}", slots.iter().join(" "))
     };
-    (!slots.is_empty()).then(|| NodeCommand::new(target, &line))
+    Some(NodeCommand::new(target, &line))
 }

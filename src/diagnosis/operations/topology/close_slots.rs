@@ -20,7 +20,11 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
 
 /// What would happen to a target that has no room for keys which take so many bytes on the owner.
 pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Overflow> {
-    let memory = MemoryUse::from_member(view, target).filter(|_| bytes > 0)?;
+    if bytes == 0 {
+        return None;
+    }
+
+    let memory = MemoryUse::from_member(view, target)?;
     (memory.measure_room()? < bytes).then_some(Overflow::from_info(target, memory, target.info()?))
 }
 
@@ -181,10 +185,16 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
             open.insert(mark.slot);
             commands.extend(write_setslot(node, mark.slot, "STABLE"));
             let peer = view.member(mark.peer).filter(|peer| peer.is_primary() && !peer.is_up());
-            if let Some(peer) = peer.filter(|_| mark.direction == SlotDirection::Migrating) {
+            if mark.direction == SlotDirection::Migrating
+                && let Some(peer) = peer
+            {
                 let text = format!("Keys that have moved to {peer} do not come back.");
-                // While it owns slots, it can return or be replaced, and then the migration can be finished.
-                *(if peer.owns_slots() { &mut risks } else { &mut cautions }) = vec![text];
+                // While the peer owns slots, it can return or be replaced, and then the migration can be finished.
+                if peer.owns_slots() {
+                    risks = vec![text];
+                } else {
+                    cautions = vec![text];
+                }
             }
         }
     }
@@ -192,7 +202,10 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
         let foreign = open.difference(&node.slots);
         let is_importing = list_marks(node).any(|mark| foreign.contains(mark.slot));
         let is_named = list_marks(owner).any(|mark| mark.peer == node.id && foreign.contains(mark.slot));
-        let Some(places) = census.get(&node.id).filter(|_| is_importing || is_named) else { continue };
+        if !is_importing && !is_named {
+            continue;
+        }
+        let Some(places) = census.get(&node.id) else { continue };
         if !is_named && has_orphans_from_file(node) {
             cautions.push(format!(
                 "{node} keeps the keys of its file in these slots, where no client finds them."

@@ -44,9 +44,10 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
     for owner in forgotten.iter().filter(|node| node.owns_slots()) {
         let slots = format_count(owner.slots.len(), "slot");
         let text = format!("The {slots} of {owner} then have no owner on {}.", list_nodes(&viewers));
-        match is_working(owner) && owner.has_its_address() && !is_separation(view, &forgotten, &viewers) {
-            true => risks.push(format!("{text} It works, and no other primary has its keys.")),
-            false => cautions.push(text),
+        if is_working(owner) && owner.has_its_address() && !is_separation(view, &forgotten, &viewers) {
+            risks.push(format!("{text} It works, and no other primary has its keys."));
+        } else {
+            cautions.push(text);
         }
     }
     let viewers = format_count(viewers.len(), "node");

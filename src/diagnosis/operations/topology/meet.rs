@@ -48,8 +48,8 @@ impl Server {
 
     /// Whether its table has another state of a peer than the poll, which is older.
     fn has_changed_since(&self, polled: &Member, peer: NodeId) -> bool {
-        let [now, before] = [self.row_of(peer), polled.row_of(peer)]
-            .map(|row| row.map(|row| (row.address.as_ref(), row.is_flagged())));
+        let now = self.row_of(peer).map(|row| (row.address.as_ref(), row.is_flagged()));
+        let before = polled.row_of(peer).map(|row| (row.address.as_ref(), row.is_flagged()));
         now != before || self.disconnected.contains(&peer) != polled.is_disconnected_from(peer)
     }
 
@@ -89,7 +89,9 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
                 .filter(|peer| peer.row_of(guide.id).is_some() && peer.row_of(node.id).is_none());
             let meets =
                 Vec::from_iter(peers.filter_map(Member::replies_at).map(|peer| node.write_meet(peer)));
-            waiting.extend(meets.first().map(|_| node));
+            if !meets.is_empty() {
+                waiting.push(node);
+            }
             commands.extend(meets);
         }
     }
@@ -109,7 +111,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
                 "{replica} would delete its keys to copy {primary}, which has far fewer. Run `repair hold {primary}` first."
             )));
         }
-        if let Some(target) = replica.replies_at().filter(|_| is_behind) {
+        if is_behind && let Some(target) = replica.replies_at() {
             commands.push(NodeCommand::new(target, "CLUSTER REPLICATE").with(primary.id));
         }
     }
@@ -133,11 +135,11 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             "{loser} and {winner} claim the same slots. When they meet, {loser} deletes its {keys} there."
         );
         let is_named = find_named(loser).or(find_named(winner)).is_some();
-        match is_named && loser.keys() > Some(0) && !winner.has_hold() {
-            true => plan
-                .risks
-                .push(format!("{text} Run `repair save {loser} FILE` and `repair hold {winner}` first.")),
-            false => plan.cautions.push(text),
+        if is_named && loser.keys().is_some_and(|keys| keys > 0) && !winner.has_hold() {
+            plan.risks
+                .push(format!("{text} Run `repair save {loser} FILE` and `repair hold {winner}` first."));
+        } else {
+            plan.cautions.push(text);
         }
     }
     Ok(plan)
@@ -187,8 +189,8 @@ fn require_same_cluster(
     // A guide that is alone joins the cluster of the first node that has one.
     let cluster = nodes.iter().find(|it| guide.rows.len() == 1 && it.rows.len() > 1).unwrap_or(guide);
     // Nodes that have forgotten each other are still one cluster if each part has the slots that the other one lacks.
-    let [own_slots, other_slots] =
-        [node, cluster].map(|it| SlotSet::union_of(it.rows.iter().map(|row| &row.slots)));
+    let own_slots = SlotSet::union_of(node.rows.iter().map(|row| &row.slots));
+    let other_slots = SlotSet::union_of(cluster.rows.iter().map(|row| &row.slots));
     let is_missing_part = view.member(node.id).is_some()
         && !own_slots.is_empty()
         && !other_slots.is_empty()
@@ -199,7 +201,11 @@ fn require_same_cluster(
             "{node} belongs to another cluster than {cluster}. Meeting it would merge the two."
         )));
     }
-    let Some(own) = node.row_of(node.id).filter(|_| guide.row_of(node.id).is_none()) else { return Ok(()) };
+    if guide.row_of(node.id).is_some() {
+        return Ok(());
+    }
+
+    let Some(own) = node.row_of(node.id) else { return Ok(()) };
     let claims = guide.rows.iter().chain(nodes.iter().filter_map(|other| other.row_of(other.id)));
     match claims.filter(|row| row.id != node.id).find(|row| !row.slots.is_disjoint(&own.slots)) {
         Some(rival) => Err(Stop::Refuse(format!(

@@ -128,8 +128,8 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
         Method::Takeover => ("CLUSTER FAILOVER TAKEOVER", "without an election"),
     };
     // After a restart at a new address, it would send new clients to the old one.
-    if let Some((peer, address, bus_port)) =
-        find_correcting_meeting(view, node).filter(|_| method == Method::Handover)
+    if method == Method::Handover
+        && let Some((peer, address, bus_port)) = find_correcting_meeting(view, node)
         && let Some(peer) = peer.replies_at()
     {
         commands.push(
@@ -281,7 +281,7 @@ fn choose_method(
         }
         _ => {
             require_gone(view, primary, request.is_gone, "--primary-is-gone")?;
-            let address = node.called_address().filter(|_| !primary.has_its_address());
+            let address = if primary.has_its_address() { None } else { node.called_address() };
             Ok((forced, address.map(Threat::Newcomer)))
         }
     }

@@ -25,9 +25,11 @@ pub(super) fn require_gone(
             Stop::Wait(format!("{member} does not reply here, but other nodes still report it as healthy."))
         }
         Liveness::Busy => Stop::Refuse(format!("{member} runs, and a script blocks it.")),
-        Liveness::Unreadable => match member.query_error().filter(|_| !member.is_loading()) {
-            Some(error) => Stop::Refuse(format!("{member} runs, but cannot be queried ({error}).")),
-            None => Stop::Refuse(format!("{member} runs, and is loading its data. Wait for it.")),
+        Liveness::Unreadable => match member.query_error() {
+            Some(error) if !member.is_loading() => {
+                Stop::Refuse(format!("{member} runs, but cannot be queried ({error})."))
+            }
+            _ => Stop::Refuse(format!("{member} runs, and is loading its data. Wait for it.")),
         },
         Liveness::Replying => Stop::Refuse(format!("{member} runs and replies, so it is not replaced.")),
     };

@@ -27,8 +27,12 @@ pub(super) fn judge_handover(
         None => {}
     }
     // The new primary would not hold back the sync.
-    let holder = primary.replies_at().filter(|_| primary.has_hold() && !node.has_hold());
-    plan.risks.extend(holder.and_then(|holder| describe_endangered_replica(view, holder)));
+    if primary.has_hold()
+        && !node.has_hold()
+        && let Some(holder) = primary.replies_at()
+    {
+        plan.risks.extend(describe_endangered_replica(view, holder));
+    }
     Ok(())
 }
 
@@ -74,7 +78,8 @@ fn compare_with(
         _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
             plan.risks.push(format!("{behind} Promote {other} instead."));
         }
-        Some(order) => plan.cautions.extend(order.is_gt().then_some(behind)),
+Some(order) if order.is_gt() => plan.cautions.push(behind),
+Some(_) => {}
         None => plan.cautions.push(format!(
             "The copies of {node} and {other} are not comparable, and the number of keys does not show which is newer. {} It deletes \
              them after the promotion: `repair save {other} FILE` keeps them.",
