@@ -13,13 +13,13 @@ use rce_cluster::model::plural::format_count;
 use rce_diagnosis::operations::arguments::CutAof;
 use rce_diagnosis::operations::decision::Announcement;
 
-/// The line that stands where a file was cut, so that a second run cuts no more. Servers skip such annotations.
+/// The line that marks where a file was cut, so that a second run cuts nothing more. Servers skip such annotations.
 const MARK: &[u8] = b"#cut by redis-cluster-exporter\r\n";
 
 /// What a file of commands contains.
 #[derive(Default)]
 struct Contents {
-    /// Where each flush command begins, or the transaction that has it.
+    /// The offset of each flush command. For a flush within a transaction, it is the offset of `MULTI`.
     flushes: Vec<u64>,
     has_mark: bool,
     size: u64,
@@ -70,19 +70,10 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     Ok(())
 }
 
-/// The files of commands in their order: the file itself, or those of a manifest. A directory may also be the data directory.
+/// Lists the command files of an AOF in their order. `path` is one such file, a manifest, the AOF directory or the data directory.
 fn list_files(path: &Path) -> io::Result<Vec<PathBuf>> {
-    let is_manifest = |path: &Path| path.extension().is_some_and(|ending| ending == "manifest");
     let manifest = if path.is_dir() {
-        let directory =
-            Some(path.join("appendonlydir")).filter(|inner| inner.is_dir()).unwrap_or(path.to_owned());
-        let mut found = Vec::from_iter(
-            fs::read_dir(directory)?.flatten().map(|entry| entry.path()).filter(|it| is_manifest(it)),
-        );
-        found
-            .pop()
-            .filter(|_| found.is_empty())
-            .ok_or_else(|| io::Error::other("wanted a directory with one manifest"))?
+        find_manifest(path)?
     } else if is_manifest(path) {
         path.to_owned()
     } else {
@@ -99,6 +90,23 @@ fn list_files(path: &Path) -> io::Result<Vec<PathBuf>> {
         }
     }
     Ok(files)
+}
+
+/// Finds the only manifest in an AOF directory, or in the `appendonlydir` of a data directory.
+fn find_manifest(directory: &Path) -> io::Result<PathBuf> {
+    let inner = directory.join("appendonlydir");
+    let directory = if inner.is_dir() { inner.as_path() } else { directory };
+
+    let paths = fs::read_dir(directory)?.flatten().map(|entry| entry.path());
+    let manifests = Vec::from_iter(paths.filter(|path| is_manifest(path)));
+    match &manifests[..] {
+        [only] => Ok(only.clone()),
+        _ => Err(io::Error::other("wanted a directory with one manifest")),
+    }
+}
+
+fn is_manifest(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending == "manifest")
 }
 
 fn is_rdb(path: &Path) -> io::Result<bool> {

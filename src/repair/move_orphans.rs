@@ -31,15 +31,15 @@ struct Orphans {
     info: Info,
     table: ClusterNodes,
     foreign: ForeignKeys,
-    /// The slots that it imports although nothing migrates them, as after a run that was killed.
+    /// The slots that the node imports although no node migrates them, as after a run that was killed.
     abandoned: SlotSet,
-    /// The keys in both kinds of slots.
+    /// The number of keys in the foreign and the abandoned slots.
     keys: u64,
 }
 
 pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
-    // Just after a failover, it has not noticed yet that all slots are served, and gives out no key.
+    // Just after a failover, the node has not noticed yet that all slots are served, and refuses to read keys.
     let is_ready = |view: &ClusterView| {
         (view.coverage.count_uncovered() > 0 || view.member(id).is_some_and(is_serving)).then_some(())
     };
@@ -72,8 +72,8 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     let mut obstacle = None;
     while let Some(batch) = scanner.read_batch().await? {
         if !batch.keys.is_empty() {
-            let names = copy_batch(session, &mut restorer, &batch, (id, &origin), &mut obstacle).await?;
-            // If the node has got one of the slots meanwhile, its key is the only one.
+            let names = copy_batch(session, &mut restorer, &batch, id, &origin, &mut obstacle).await?;
+            // If the node has become the owner of a slot meanwhile, UNLINK would delete the only copy of a key.
             check_owners(session, id, &slots)?;
             call_for_keys(&mut scanner.server, &[&["UNLINK"]], &names, &slots).await?;
         }
@@ -124,32 +124,37 @@ fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Ann
     })
 }
 
-/// Gives keys to their owners, and returns those that are safe to delete. `obstacle` is why the others have to stay.
+/// Copies keys to their owners, and returns the names of the keys that are safe to delete.
+///
+/// If an owner has a key already, the orphaned value is saved to a file. Once that fails, `obstacle` has the error, and such keys stay.
 async fn copy_batch<'a>(
     session: &mut Session,
     restorer: &mut Restorer,
     batch: &'a Batch,
-    (node, origin): (NodeId, &Origin),
+    node: NodeId,
+    origin: &Origin,
     obstacle: &mut Option<RepairError>,
 ) -> Result<Vec<&'a [u8]>> {
     session.back_up(batch.database, &batch.keys).await;
     let dropped = restorer.restore(session, batch).await?;
     restorer.tally.check()?;
     if !dropped.is_empty() && obstacle.is_none() {
-        *obstacle = session
-            .save_dropped(&node.to_string(), origin, batch.database, dropped.iter().copied())
-            .await
-            .err();
+        let saved =
+            session.save_dropped(&node.to_string(), origin, batch.database, dropped.iter().copied()).await;
+        *obstacle = saved.err();
     }
     restorer.require_copies(session).await?;
     if !session.has_backup() {
         session.check_watched().await?;
     }
-    let staying = BTreeSet::from_iter(dropped.iter().filter(|_| obstacle.is_some()).map(|key| &key.name));
+    let mut staying = BTreeSet::new();
+    if obstacle.is_some() {
+        staying.extend(dropped.iter().map(|key| &key.name));
+    }
     Ok(batch.keys.iter().filter(|key| !staying.contains(&key.name)).map(|key| &key.name[..]).collect())
 }
 
-/// Refuses slots that another primary than the node does not serve alone.
+/// Refuses unless each slot is served by a primary other than `node`, and is not migrating.
 fn check_owners(session: &Session, node: NodeId, slots: &SlotSet) -> Result<()> {
     let routes = Routes::from_view(&session.view);
     let own = session.view.member(node).and_then(|node| node.replies_at());

@@ -143,16 +143,19 @@ async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
     let is_settled = |view: &ClusterView| {
         view.member(id).is_some_and(|node| node.is_up() && !is_outdated_primary(view, node))
     };
-    let name = name_node(session, id);
-    let limit = session.topology_wait();
-    if is_settled(&session.view)
-        || session
-            .wait_for("the old primary to become a replica", limit, |view| is_settled(view).then_some(()))
-            .await
-            .is_some()
-    {
+    if is_settled(&session.view) {
         return Ok(());
     }
+
+    let name = name_node(session, id);
+    let limit = session.topology_wait();
+    let settled = session
+        .wait_for("the old primary to become a replica", limit, |view| is_settled(view).then_some(()))
+        .await;
+    if settled.is_some() {
+        return Ok(());
+    }
+
     Err(RepairError::Failed(format!(
         "{name} and another primary still claim the same slots. Repair the network between them first."
     )))
@@ -171,7 +174,8 @@ async fn wait_for_loading_nodes(session: &mut Session, id: NodeId) -> Result<()>
     Ok(())
 }
 
-/// Asks, saves, restores and releases. Returns the saved nodes. `named` is the node of the call, if it has returned.
+/// Asks the person, saves the endangered nodes, restores their keys, and releases the holds. Returns the saved nodes.
+/// `named` is the node of the call, if it has returned.
 async fn rescue(
     session: &mut Session,
     arguments: &Rejoin,
@@ -190,13 +194,15 @@ async fn rescue(
     if named.is_none() {
         session.ask_separately();
     }
-    if session.confirm(&announcement).await? {
+    let has_waited = session.confirm(&announcement).await?;
+    if has_waited {
         session.reach_cluster().await?;
     }
     let newest = files.save_all(session, first).await?;
     let saved = files.saved;
     let Some((restore, keys)) = newest else {
-        return release_all(session, &holders, &saved).await.map(|()| saved);
+        release_all(session, &holders, &saved).await?;
+        return Ok(saved);
     };
     let path = PathBuf::from(&restore.source);
     let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
@@ -217,13 +223,14 @@ async fn rescue(
         Err(error) if error.needs_other_login() => return Err(error),
         // The file has the keys now, and the shard needs its replicas.
         Err(error) => {
-            release_all(session, &holders, &saved)
-                .await
-                .unwrap_or_else(|error| session.print(error.to_string()));
+            if let Err(release_error) = release_all(session, &holders, &saved).await {
+                session.print(release_error.to_string());
+            }
             return Err(error);
         }
     }
-    release_all(session, &holders, &saved).await.map(|()| saved)
+    release_all(session, &holders, &saved).await?;
+    Ok(saved)
 }
 
 /// What the rescue will do. It also tests that the login may release the holds.

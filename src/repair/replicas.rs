@@ -23,7 +23,7 @@ pub(super) struct Replicas {
 }
 
 impl Replicas {
-    /// Lists those that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
+    /// Lists the replicas that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
     pub(super) async fn find(session: &Session, primary: &mut Connection) -> Result<Self> {
         let view = &session.view;
         let info = read_replication(primary).await?;
@@ -38,7 +38,7 @@ impl Replicas {
         self.linked.is_empty()
     }
 
-    /// Fails unless they get all writes so far within the usual limit. A person who accepts the risk is warned once instead.
+    /// Fails unless the replicas get all writes so far within the usual limit. A person who accepts the risk is warned once instead.
     pub(super) async fn require_copies(&mut self, session: &Session) -> Result<()> {
         let Some(text) = self.wait(session, NODE_WAIT).await? else { return Ok(()) };
         if !session.terminal.accepts_risk {
@@ -48,7 +48,7 @@ impl Replicas {
         session.terminal.accept_risk(text)
     }
 
-    /// Waits until they have all writes so far. Returns a sentence about those that do not get them within the limit.
+    /// Waits until the replicas have all writes so far. Returns a sentence about the replicas that are still behind after `limit`.
     pub(super) async fn wait(&mut self, session: &Session, limit: Duration) -> Result<Option<String>> {
         if self.linked.is_empty() {
             return Ok(None);
@@ -80,11 +80,15 @@ impl Replicas {
         // An idle server notices the timeout of `WAIT` only at its next command.
         reader.call(&["PING"]).await?;
         asker.read().await?;
-        Ok((!behind.is_empty()).then(|| {
-            let replicas = join_first(behind, 5);
-let time = format_seconds(limit.as_secs_f64());
-            format!("The last writes of {} have not reached {replicas} within {time}, so a failover would lose them.", self.primary)
-        }))
+        if behind.is_empty() {
+            return Ok(None);
+        }
+        let replicas = join_first(behind, 5);
+        let time = format_seconds(limit.as_secs_f64());
+        Ok(Some(format!(
+            "The last writes of {} have not reached {replicas} within {time}, so a failover would lose them.",
+            self.primary
+        )))
     }
 }
 

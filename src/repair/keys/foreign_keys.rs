@@ -28,7 +28,7 @@ pub(crate) struct ForeignKeys {
     pub(crate) slots: SlotSet,
 }
 
-/// Counts them in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
+/// Counts the foreign keys of a server in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
 pub(crate) async fn count_foreign_keys(
     server: &mut Connection,
     info: &Info,
@@ -160,15 +160,13 @@ fn is_moving(session: &Session, open: &OpenMigration) -> bool {
         || source.is_some_and(|table| table.open_slots.iter().any(|mark| open.slots.contains(mark.slot)))
 }
 
-/// Those of these slots in which a node has hidden keys.
+/// Returns the slots among `slots` in which a node has hidden keys.
 async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> Result<SlotSet> {
     let mut commands = vec![format_words("MULTI"), format_words("CLUSTER NODES")];
     for slot in slots {
         commands.push(write_import(*slot, peer));
-        commands.extend(
-            [format!("CLUSTER COUNTKEYSINSLOT {slot}"), format!("CLUSTER SETSLOT {slot} STABLE")]
-                .map(|it| format_words(&it)),
-        );
+        commands.push(format_words(&format!("CLUSTER COUNTKEYSINSLOT {slot}")));
+        commands.push(format_words(&format!("CLUSTER SETSLOT {slot} STABLE")));
     }
     commands.push(format_words("EXEC"));
     let replies = server.call_all(&commands).await?;
@@ -182,11 +180,10 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
             .call(&format_words(&format!("CLUSTER SETSLOT {} {direction} {}", mark.slot, mark.peer)))
             .await?;
     }
-    let counts = slots
-        .iter()
-        .copied()
-        .zip(replies.iter().skip(1).step_by(3).map(|count| count.unsigned().unwrap_or(0)));
-    Ok(SlotSet::with_keys(&counts.collect_vec()).difference(&find_readable_slots(&table)))
+    // Each slot has three replies: to IMPORTING, to COUNTKEYSINSLOT and to STABLE.
+    let key_counts = replies.iter().skip(1).step_by(3).map(|count| count.unsigned().unwrap_or(0));
+    let counts = slots.iter().copied().zip(key_counts).collect_vec();
+    Ok(SlotSet::with_keys(&counts).difference(&find_readable_slots(&table)))
 }
 
 fn write_import(slot: u16, source: NodeId) -> Vec<String> {

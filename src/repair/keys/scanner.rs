@@ -76,7 +76,7 @@ impl KeyScanner {
         Ok(Batch { libraries, ..Batch::default() })
     }
 
-    /// The next keys, which may be none; `None` at the end.
+    /// Reads the next batch of keys, which may be empty. Returns `None` after the last database.
     pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
         if self.listed.is_empty() && self.cursor.is_none() {
             self.databases.pop_front();
@@ -89,12 +89,7 @@ impl KeyScanner {
         {
             self.list_keys(cursor).await?;
         }
-        let mut bytes = 0;
-        let fitting = self.listed.iter().take_while(|(_, size)| {
-            bytes += size;
-            bytes <= self.batch_bytes
-        });
-        let count = fitting.count().max(1).min(self.listed.len());
+        let count = self.count_next_batch();
         let usual_patience = self.server.patience;
         if let Some((name, size @ HUGE_KEY_BYTES..)) = self.listed.front() {
             self.terminal.print(&format!(
@@ -113,6 +108,18 @@ impl KeyScanner {
         self.server.patience = usual_patience;
         self.listed.drain(..count);
         Ok(Some(Batch { database, keys, libraries: Vec::new() }))
+    }
+
+    /// Counts the listed keys that fit into one batch. A key that is larger than a batch gets a batch of its own.
+    fn count_next_batch(&self) -> usize {
+        let mut bytes = 0;
+        for (index, (_, size)) in self.listed.iter().enumerate() {
+            bytes += size;
+            if bytes > self.batch_bytes {
+                return index.max(1);
+            }
+        }
+        self.listed.len()
     }
 
     async fn list_keys(&mut self, cursor: u64) -> Result<()> {
@@ -189,7 +196,7 @@ pub(crate) fn expect_size(server: &mut Connection, size: u64) {
         size.saturating_mul(2).clamp(VALUE_LIMIT as u64, MAX_VALUE_BYTES).try_into().unwrap_or(usize::MAX);
 }
 
-/// Sends each of the commands for each key in one pipeline, and returns the replies. That for a key which has migrated is nil.
+/// Sends each of the commands for each key in one pipeline, and returns the replies. The reply for a key that has migrated is nil.
 pub(crate) async fn call_for_keys(
     server: &mut Connection,
     commands: &[&[&str]],

@@ -88,9 +88,12 @@ impl Files<'_> {
     ) -> Result<Option<(Restore, u64)>> {
         let mut next = first.filter(|file| self.find_next(session) == Some(file.node));
         let mut newest = None;
-        while let Some(mut file) =
-            if next.is_some() { next.take() } else { self.create_next(session).await? }
-        {
+        loop {
+            if next.is_none() {
+                next = self.create_next(session).await?;
+            }
+            let Some(mut file) = next.take() else { break };
+
             write_file(session, &mut file).await?;
             self.saved.push(file.node);
             if let Some(group) = &session.rejoin_group {

@@ -53,25 +53,30 @@ impl Session {
         Ok(())
     }
 
-    /// Returns the servers that have evicted keys on which the operation relies.
+    /// Fails if a watched server has changed or cannot be read. Returns the servers that have evicted keys on which the operation relies.
     async fn compare_watched(&mut self) -> Result<Vec<(Target, u64)>> {
         let mut evictions = Vec::new();
         for (target, (before, reliance)) in &self.watched {
             let now = async { read_state(&mut self.connect(target).await?).await }.await;
-            let error = match now.map(|now| (now.find_change_since(before, *reliance), now)) {
-                Ok((None, now)) => {
-                    let keys = now.count_evicted_since(before);
-                    evictions
-                        .extend((keys > 0 && *reliance != Reliance::Process).then(|| (target.clone(), keys)));
-                    continue;
+            let now = match now {
+                Ok(now) => now,
+                Err(error) => {
+                    self.is_disturbed = true;
+                    return Err(error);
                 }
-                Ok((Some(change), _)) => {
-                    RepairError::Failed(format!("{target} {change} meanwhile, so the result is not certain."))
-                }
-                Err(error) => error,
             };
-            self.is_disturbed = true;
-            return Err(error);
+
+            if let Some(change) = now.find_change_since(before, *reliance) {
+                self.is_disturbed = true;
+                return Err(RepairError::Failed(format!(
+                    "{target} {change} meanwhile, so the result is not certain."
+                )));
+            }
+
+            let keys = now.count_evicted_since(before);
+            if keys > 0 && *reliance != Reliance::Process {
+                evictions.push((target.clone(), keys));
+            }
         }
         Ok(evictions)
     }

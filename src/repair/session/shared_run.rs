@@ -129,10 +129,13 @@ impl Session {
     /// Asks whether to go on. In a shared run, the question comes once, when all calls have printed what they will do.
     pub(super) async fn ask_to_go_on(&mut self) -> Result<()> {
         let terminal = self.terminal;
-        let Some(share) = self.share.as_mut().filter(|_| terminal.is_interactive() && !terminal.is_dry_run)
-        else {
+        if !terminal.is_interactive() || terminal.is_dry_run {
+            return terminal.ask("Go on?").await;
+        }
+        let Some(share) = &mut self.share else {
             return terminal.ask("Go on?").await;
         };
+        // Each call holds a read lock until it has printed its announcement, so the write lock waits for all calls.
         share.announcement = None;
         drop(share.run.announcements.write().await);
         if share.asks_separately {
@@ -140,7 +143,8 @@ impl Session {
         }
         let ask =
             async || terminal.without_label().ask("One answer counts for all of them. Go on?").await.is_ok();
-        share.run.has_agreed.get_or_init(ask).await.then_some(()).ok_or(RepairError::Cancelled)
+        let has_agreed = *share.run.has_agreed.get_or_init(ask).await;
+        if has_agreed { Ok(()) } else { Err(RepairError::Cancelled) }
     }
 
     /// Takes the login that another call has found since this attempt began, or else looks for one. Returns whether there is one.

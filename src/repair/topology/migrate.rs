@@ -126,19 +126,15 @@ impl Migration {
     /// Sends `MIGRATE` for these keys, with options such as `REPLACE`.
     pub(super) async fn send_batch(&mut self, keys: &[(Key, u64)], options: &[&str]) -> Result<()> {
         let usual = self.allow_time(keys);
-        let [port, database, timeout] =
-            [self.address.port.into(), self.database.into(), self.timeout.as_millis()]
-                .map(|number: u128| number.to_string());
+        let port = self.address.port.to_string();
+        let database = self.database.to_string();
+        let timeout = self.timeout.as_millis().to_string();
         let mut words =
             Vec::from(["MIGRATE", &self.address.host, &port, "", &database, &timeout].map(str::as_bytes));
         words.extend(options.iter().map(|option| option.as_bytes()));
-        words.extend(
-            self.login
-                .iter()
-                .map(Vec::as_slice)
-                .chain([&b"KEYS"[..]])
-                .chain(keys.iter().map(|(key, _)| &key[..])),
-        );
+        words.extend(self.login.iter().map(Vec::as_slice));
+        words.push(b"KEYS");
+        words.extend(keys.iter().map(|(key, _)| &key[..]));
         self.owner.call(&words).await?;
         self.owner.patience = usual;
         Ok(())

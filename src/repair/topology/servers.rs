@@ -24,14 +24,17 @@ pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Se
 
 /// The port with or without TLS that a server announces. `CLUSTER NODES` shows only the port for the kind of connection that asks.
 pub(super) async fn read_port(server: &mut Connection, uses_tls: bool) -> Result<u16> {
-    let names: &[&str] = match uses_tls {
-        true => &["cluster-announce-tls-port", "tls-port"],
-        false => &["cluster-announce-port", "port"],
+    let has_only_tls_port = uses_tls && server.read_setting("port").await?.as_deref() == Some("0");
+    let names: &[&str] = if has_only_tls_port {
+        // A server with one port takes `cluster-announce-port` for it, also with TLS.
+        &["cluster-announce-tls-port", "cluster-announce-port", "tls-port"]
+    } else if uses_tls {
+        &["cluster-announce-tls-port", "tls-port"]
+    } else {
+        &["cluster-announce-port", "port"]
     };
-    // A server with one port takes `cluster-announce-port` for it, also with TLS.
-    let has_one_port = uses_tls && server.read_setting("port").await?.as_deref() == Some("0");
-    let only = has_one_port.then_some(&"cluster-announce-port");
-    for name in names[..1].iter().chain(only).chain(&names[1..]) {
+
+    for name in names {
         if let Some(port @ 1..) = server.read_setting(name).await?.and_then(|port| port.parse().ok()) {
             return Ok(port);
         }
