@@ -97,14 +97,18 @@ pub fn list_owners_awaiting_coverage(view: &ClusterView) -> Vec<Target> {
 
 /// Where a primary takes writes, or why it takes none.
 fn find_serving_target(primary: &Member) -> Result<Target, String> {
-    match primary.replies_at().filter(|_| primary.is_up() && !primary.is_loading()) {
-        None => Err(format!("{primary} does not reply, or loads its data")),
-        Some(_) if !primary.cluster_info().is_some_and(|info| info.state_ok) => {
-            Err(format!("{primary} has cluster_state:fail"))
-        }
-        Some(_) if primary.claimed_slots().is_none() => Err(format!("{primary} has become a replica")),
-        Some(target) => Ok(target.clone()),
+    let target = match primary.replies_at() {
+        Some(target) if primary.is_up() && !primary.is_loading() => target,
+        _ => return Err(format!("{primary} does not reply, or loads its data")),
+    };
+
+    if !primary.cluster_info().is_some_and(|info| info.state_ok) {
+        return Err(format!("{primary} has cluster_state:fail"));
     }
+    if primary.claimed_slots().is_none() {
+        return Err(format!("{primary} has become a replica"));
+    }
+    Ok(target.clone())
 }
 
 fn find_moving_route(owner: &Member, target: Option<&Member>, slot: u16) -> Result<Route, String> {

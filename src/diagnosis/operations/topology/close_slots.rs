@@ -51,7 +51,13 @@ fn find_primary(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
 /// The primary that stands for the node in a mark. After a failover, a mark still names the former primary of the shard.
 fn find_receiver(view: &ClusterView, peer: NodeId) -> Option<&Member> {
     let peer = view.member(peer)?;
-    view.primary_of(peer).or_else(|| view.find_successor(peer).filter(|_| !peer.is_up())).or(Some(peer))
+    if let Some(primary) = view.primary_of(peer) {
+        return Some(primary);
+    }
+    if peer.is_up() {
+        return Some(peer);
+    }
+    Some(view.find_successor(peer).unwrap_or(peer))
 }
 
 fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> {
