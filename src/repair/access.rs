@@ -84,6 +84,7 @@ impl Access {
         let mut sources = sources.clone().without_sharding();
         let username = sources.flags.remove("--cluster.username").or(command.user.clone());
         let password_file = sources.flags.remove(PASSWORD_FILE);
+
         if let Some(file) = sources.config_file().filter(|file| !file.exists() && !addresses.is_empty()) {
             print_error(&format!(
                 "warning: {} does not exist here: going on without it",
@@ -92,6 +93,7 @@ impl Access {
             sources.file = None;
             sources.environment.remove(&format!("{}CONFIG__FILE", config::PREFIX));
         }
+
         let mut this = if sources.names_clusters() {
             Self::from_configuration(sources, addresses)?
         } else {
@@ -99,6 +101,7 @@ impl Access {
         };
         this.host_names = nodes.iter().copied().filter(|it| is_host_name(it)).cloned().collect();
         this.username = username.or(this.cluster.service.operator.username.clone()).unwrap_or(this.username);
+
         this.has_password_from_input = password_file.as_deref() == Some("-");
         let password = match password_file {
             Some(_) if this.has_password_from_input => Some(Secret::Value(read_password_line()?)),
@@ -129,15 +132,18 @@ impl Access {
         let mut given = Sources { flags, seeds: addresses, ..Sources::default() };
         let has_tls_flags = !given.flags.is_empty();
         let count = given.seeds.len();
+
         // Flags for TLS are only valid with a seed.
         given.seeds.resize(count.max(1), "localhost".to_owned());
         let (mut arguments, _) = load_cluster(&given, &[])?;
         arguments.seeds.truncate(count);
+
         let (mut cluster, config) = load_cluster(&sources, &arguments.seeds)?;
         if has_tls_flags || cluster.tls.is_none() {
             cluster.service.uses_tls = arguments.tls.is_some();
             cluster.tls = arguments.tls;
         }
+
         let mut this = Self::with_seeds(cluster, config, Vec::new());
         this.further_seeds = arguments.seeds.into_iter().map(|seed| this.translate(seed)).collect();
         Ok(this)
@@ -204,6 +210,7 @@ impl Access {
                 && view.members.len() > 1
                 && view.ids().all(|id| first.member(id).is_none())
         };
+
         let mut view = Arc::unwrap_or_clone(self.poll_nodes(previous).await);
         if is_other(&view) {
             let foreign = view.known_addresses();
@@ -213,6 +220,7 @@ impl Access {
             let again = Arc::unwrap_or_clone(self.poll_nodes(first).await);
             view = if is_other(&again) { ClusterView::default() } else { again };
         }
+
         view.add_known_names(&previous.host_names);
         let is_unknown = |name: &String| matches!(find_node(&view, name), Err(Refusal::UnknownNode(_)));
         let needs_names = view.has_reply() && self.host_names.iter().any(is_unknown);
@@ -237,12 +245,14 @@ impl Access {
             }
             return self.poll_from(self.further_seeds.clone(), Credentials::default()).await;
         }
+
         let login = self.operator_login.clone().unwrap_or_default();
         let view = self.poll_all_seeds(previous, &login).await;
         let is_refused = view.query_errors.iter().any(|error| matches!(error, QueryError::Auth(_)));
         if view.has_reply() || !is_refused || self.operator_login.is_none() {
             return view;
         }
+
         let without_login = self.poll_all_seeds(previous, &Credentials::default()).await;
         if without_login.has_reply() { without_login } else { view }
     }
@@ -264,6 +274,7 @@ impl Access {
         } else {
             Vec::new()
         };
+
         if other_seeds.is_empty() {
             return view;
         }

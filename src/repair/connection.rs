@@ -79,6 +79,7 @@ impl Connection {
             consent,
             database: 0,
         };
+
         let mut refusal = None;
         for login in connector.list_login_commands().await.map_err(to_error)? {
             this.write(&login.get_packed_command()).await?;
@@ -87,6 +88,7 @@ impl Connection {
                 Err(reason) => refusal = refusal.or(Some(reason)),
             }
         }
+
         match (this.call(&["PING"]).await, refusal) {
             (Err(RepairError::Login { .. } | RepairError::Denied { .. }), Some(reason)) => {
                 Err(to_error(reason))
@@ -145,10 +147,12 @@ impl Connection {
             pipeline.push(words.as_ref());
         }
         self.send(&pipeline).await?;
+
         let mut replies = Vec::with_capacity(commands.len());
         for _ in commands {
             replies.push(self.read().await?);
         }
+
         let checked = commands.iter().zip(replies).map(|(words, reply)| match reply {
             Reply::Error { .. } => self.check(&name_command(words.as_ref()), reply),
             reply => Ok(reply),
@@ -256,6 +260,7 @@ impl Connection {
             let decoded = decoder.decode(&mut rest);
             let used = self.stream.buffer().len() - rest.len();
             self.stream.consume(used);
+
             match decoded {
                 Ok(Some(reply)) => return Ok(reply),
                 Ok(None) => {}
@@ -270,6 +275,7 @@ impl Connection {
                     )));
                 }
             }
+
             let arrived =
                 timeout(self.patience, async { self.stream.fill_buf().await.map(<[u8]>::len) }).await;
             let bytes = arrived

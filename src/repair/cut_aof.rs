@@ -29,6 +29,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     let name = arguments.file.display();
     let paths = list_files(&arguments.file)
         .map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
+
     let mut flushes = Vec::new();
     let mut sizes = Vec::new();
     for (index, path) in paths.iter().enumerate() {
@@ -39,9 +40,11 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
             terminal.print(&format!("{name} was cut already. To cut at another place, make a new copy."));
             return Ok(());
         }
+
         flushes.extend(contents.flushes.into_iter().map(|offset| (index, offset)));
         sizes.push(contents.size);
     }
+
     let Some(&(first, offset)) = flushes.iter().rev().nth(arguments.flushes as usize - 1) else {
         return Err(RepairError::refuse(format!(
             "{name} has {}, not {}. If the server has rewritten its AOF since the flush, this file lacks the keys.",
@@ -50,6 +53,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
         )));
     };
     check_is_copy(&paths, &sizes)?;
+
     let bytes = format_bytes(sizes[first..].iter().sum::<u64>() - offset);
     let announcement = Announcement::new(format!(
         "Cut the last {bytes} off {name}, from byte {offset} of {}.",
@@ -59,6 +63,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     .caution(format!("The {bytes} also have all writes after the flush."));
     terminal.print(&announcement.to_string());
     terminal.ask("Go on?").await?;
+
     check_is_copy(&paths, &sizes)?;
     for (index, path) in paths.iter().enumerate().skip(first) {
         let result = cut_file(path, if index == first { offset } else { 0 });
@@ -66,6 +71,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
             RepairError::Failed(format!("Cannot cut {}: {error}. Make a new copy.", path.display()))
         })?;
     }
+
     terminal.print("Cut. The removed part is in a file that ends in .cut-off. Now start a standalone server with the copy and `appendonly yes`.");
     Ok(())
 }
@@ -79,6 +85,7 @@ fn list_files(path: &Path) -> io::Result<Vec<PathBuf>> {
     } else {
         return Ok(vec![path.to_owned()]);
     };
+
     let mut files = Vec::new();
     for line in fs::read_to_string(&manifest)?.lines() {
         let Some((name, rest)) = line.strip_prefix("file ").and_then(|rest| rest.rsplit_once(" seq ")) else {
@@ -122,6 +129,7 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
         )
         .into());
     }
+
     let mut input = RespReader::new(File::open(path)?);
     let mut progress = Progress::new(terminal);
     let mut contents = Contents::default();
@@ -130,6 +138,7 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
         while let Some(line) = input.read_annotation().await? {
             contents.has_mark |= line == MARK;
         }
+
         let start = input.offset;
         let words = match input.read_command().await {
             Ok(Some(words)) => words,
@@ -153,6 +162,7 @@ fn check_is_copy(paths: &[PathBuf], sizes: &[u64]) -> Result<()> {
         let metadata = path
             .metadata()
             .map_err(|error| RepairError::Invalid(format!("Cannot read {}: {error}", path.display())))?;
+
         let is_same = |link: &Path| {
             link.metadata().is_ok_and(|other| (other.dev(), other.ino()) == (metadata.dev(), metadata.ino()))
         };
@@ -177,9 +187,11 @@ fn cut_file(path: &Path, offset: u64) -> io::Result<()> {
     let mut name = path.as_os_str().to_owned();
     name.push(".cut-off");
     let mut rest = File::options().write(true).create(true).truncate(true).mode(0o600).open(name)?;
+
     file.seek(SeekFrom::Start(offset))?;
     io::copy(&mut file, &mut rest)?;
     rest.sync_all()?;
+
     file.write_all_at(MARK, offset)?;
     file.set_len(offset + MARK.len() as u64)?;
     file.sync_all()

@@ -18,9 +18,11 @@ pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<
     let target = server.target.clone();
     let now = read_settings(&mut server).await?;
     let wanted = now.to_held(&session.view);
+
     session.watch(&target, Reliance::Role).await?;
     let risk = find_useless_hold(&session.view, &target, &server.read_info().await?);
     session.check_risks(risk.as_slice())?;
+
     if now != wanted {
         let way_back = format!("`repair release {}`", quote_for_shell(&target.to_string()));
         let announcement = Announcement::new(format!("Hold back the full syncs of {target}.")).note(format!(
@@ -29,6 +31,7 @@ pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<
         session.confirm(&announce_change(announcement.risk(risk), &target, now, wanted)).await?;
         hold(session, &target).await?;
     }
+
     session
         .conclude(format!("{target} holds back its full syncs. A restart of that server ends the hold."))
         .await
@@ -55,12 +58,14 @@ pub(super) async fn ask_and_release(
             session.record_hold(target, false);
             return Ok(false);
         }
+
         let info = server.read_info().await?;
         let view = session.look().await;
         if !discards_keys {
             check_release(&view, target)?;
             check_unseen_replicas(&view, target, &info)?;
         }
+
         let mut announcement = Announcement::new(format!("Allow the full syncs of {target} again."))
             .note("A replica that needs a full sync then deletes its keys.");
         announcement.cautions.extend(describe_endangered_replica(&view, target));
@@ -111,6 +116,7 @@ async fn change_settings(
 ) -> Result<()> {
     server.call_all(&now.to_commands(wanted)).await?;
     session.has_changed = true;
+
     if read_settings(server).await? != wanted {
         return Err(RepairError::Failed(format!(
             "{} has not taken the settings for full syncs.",

@@ -71,6 +71,7 @@ async fn run_command(command: &Repair, sources: &Sources, password: Option<Secre
         Ok(calls) => calls,
         Err(text) => return terminal.report(&RepairError::Invalid(text)),
     };
+
     let without_cluster = match &command.operation {
         Operation::CutAof(arguments) => Some(run_until_signal(cut_aof::run(terminal, arguments)).await),
         Operation::Saved(arguments) => Some(run_until_signal(saved::run(terminal, arguments)).await),
@@ -79,6 +80,7 @@ async fn run_command(command: &Repair, sources: &Sources, password: Option<Secre
     if let Some(result) = without_cluster {
         return result.map_or_else(|error| terminal.report(&error), |()| 0);
     }
+
     let nodes = Vec::from_iter(calls.iter().flat_map(|call| call.operation.list_nodes()));
     match (Access::new(command, &nodes, sources, password), &calls[..]) {
         (Err(error), _) => terminal.report(&error),
@@ -149,6 +151,7 @@ async fn run_call(mut session: Session, command: &Repair) -> u8 {
     if let Err(error) = &result {
         report_error(&session, error);
     }
+
     let left = session.undo_at_the_end().await;
     if result
         .as_ref()
@@ -161,6 +164,7 @@ async fn run_call(mut session: Session, command: &Repair) -> u8 {
         let examined = run_until_signal(examination).await;
         session.record_interruption(&examined);
     }
+
     session.record_interruption(&result);
     session.finish(result.and(left)).await
 }
@@ -219,6 +223,7 @@ async fn run_operation(session: &mut Session, command: &Repair) -> Result<()> {
             break view;
         }
     };
+
     session.check_place(command).await?;
     check_command(&view.facts, operation.name_main_command())?;
     match operation {

@@ -46,12 +46,14 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     if is_ready(&session.view).is_none() {
         session.wait_for("the node to serve again", session.gossip_wait(), is_ready).await;
     }
+
     let (mut orphans, origin) = loop {
         let mut orphans = find_orphans(session, id).await?;
         if orphans.keys == 0 {
             session.print(format!("{} has no orphaned keys.", orphans.server.target));
             return Ok(());
         }
+
         let origin = session.read_origin(&mut orphans.server, &orphans.info).await?;
         let backup = session.open_backup(&id.to_string(), &origin);
         if !session.confirm(&announce(session, &orphans, backup)).await? {
@@ -59,12 +61,14 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
         }
         session.reach_cluster().await?;
     };
+
     let node = orphans.server.target.clone();
     session.watch(&node, Reliance::Role).await?;
     let slots = import_foreign_slots(session, &mut orphans.server, &orphans.table, &orphans.foreign).await?;
     let slots = slots.union(&orphans.abandoned);
     session.add_marks(&node, &orphans.abandoned);
     check_owners(session, id, &slots)?;
+
     let mut scanner = KeyScanner::new(orphans.server, &orphans.info, session.terminal);
     scanner.importing = slots.clone();
     scanner.reads_only_importing = true;
@@ -78,6 +82,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
             call_for_keys(&mut scanner.server, &[&["UNLINK"]], &names, &slots).await?;
         }
     }
+
     if let left @ 1.. = count_keys_in(&mut scanner.server, &orphans.info, &slots).await? {
         let reason = obstacle.map(|error| format!("\n{error}")).unwrap_or_default();
         return Err(RepairError::Failed(format!(
@@ -85,6 +90,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
             format_keys(left)
         )));
     }
+
     session.undo().await?;
     let tally = restorer.finish(session).await?;
     let gone = tally.describe_rest(orphans.keys);
@@ -101,6 +107,7 @@ async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
             server.target
         )));
     }
+
     let foreign = count_foreign_keys(&mut server, &info, &table).await?;
     let abandoned = find_abandoned_imports(&session.view, &table);
     let keys = foreign.keys + count_keys_in(&mut server, &info, &abandoned).await?;
@@ -138,15 +145,18 @@ async fn copy_batch<'a>(
     session.back_up(batch.database, &batch.keys).await;
     let dropped = restorer.restore(session, batch).await?;
     restorer.tally.check()?;
+
     if !dropped.is_empty() && obstacle.is_none() {
         let saved =
             session.save_dropped(&node.to_string(), origin, batch.database, dropped.iter().copied()).await;
         *obstacle = saved.err();
     }
+
     restorer.require_copies(session).await?;
     if !session.has_backup() {
         session.check_watched().await?;
     }
+
     let mut staying = BTreeSet::new();
     if obstacle.is_some() {
         staying.extend(dropped.iter().map(|key| &key.name));

@@ -50,6 +50,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
         wait_until_settled(session, id).await?;
         wait_for_loading_nodes(session, id).await?;
     }
+
     let held = find_holders(session, arguments).await?;
     let mut nodes = BTreeSet::from_iter(node);
     let unprotected = node.and_then(|id| describe_missed_hold(&session.view, id, &held));
@@ -60,6 +61,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     } else {
         nodes.extend(rescue(session, arguments, &held, node).await?);
     }
+
     if let Some(text) = unprotected {
         session.set_way_forward([]);
         return Err(RepairError::Failed(text));
@@ -74,6 +76,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
             String::from_iter(again)
         )));
     }
+
     for id in nodes {
         prove_membership(session, id).await?;
     }
@@ -120,6 +123,7 @@ async fn find_holders(session: &mut Session, arguments: &Rejoin) -> Result<Vec<(
             targets.insert(target);
         }
     }
+
     let mut held = Vec::new();
     for target in targets {
         match async { hold::read_settings(&mut session.connect(&target).await?).await }.await {
@@ -187,6 +191,7 @@ async fn rescue(
     if have_requested(&session.view).is_none() {
         session.wait_for("the replicas to call their primary", REQUEST_WAIT, have_requested).await;
     }
+
     let mut files = Files { arguments, holders: &holders, named, saved: Vec::new() };
     let first = files.create_next(session).await?;
     let name = first.as_ref().map(|file| &*file.writer.name);
@@ -198,15 +203,18 @@ async fn rescue(
     if has_waited {
         session.reach_cluster().await?;
     }
+
     let newest = files.save_all(session, first).await?;
     let saved = files.saved;
     let Some((restore, keys)) = newest else {
         release_all(session, &holders, &saved).await?;
         return Ok(saved);
     };
+
     let path = PathBuf::from(&restore.source);
     let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
     session.set_way_forward([Operation::Restore(restore), again.clone()]);
+
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
     if needs_replicas_to_write(&session.view, &holders) {
         release_all(session, &holders, &saved).await?;
@@ -214,6 +222,7 @@ async fn rescue(
             prove_membership(session, *id).await?;
         }
     }
+
     let restored = match restore::restore_file(session, &path, keys, &SlotSet::all()).await {
         Ok(tally) => session.conclude(tally.to_string()).await,
         Err(error) => Err(error),
@@ -229,6 +238,7 @@ async fn rescue(
             return Err(error);
         }
     }
+
     release_all(session, &holders, &saved).await?;
     Ok(saved)
 }
@@ -251,6 +261,7 @@ async fn announce(
         }
         (false, None) => "No node waits for a full sync with keys. End the hold.".to_owned(),
     });
+
     let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
     let endangered = list_endangered_nodes(&session.view, &holders);
     for node in &endangered {
@@ -264,6 +275,7 @@ async fn announce(
             &format!("the {keys} of {}", join_first(&endangered, 5)),
         );
     }
+
     for (holder, now) in held {
         if let Some(text) = describe_kept_hold(session, holder) {
             announcement = announcement.caution(text);
@@ -274,6 +286,7 @@ async fn announce(
         session.connect(holder).await?.check_permission(&now.to_commands(wanted)[0]).await?;
         announcement = announce_change(announcement, holder, *now, wanted);
     }
+
     if is_away {
         announcement = announcement
             .caution(format!("If {} returns later, it deletes the keys that only it has.", arguments.node));
@@ -321,6 +334,7 @@ async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
             member.and_then(Member::info).and_then(|info| info.unsigned(field)).unwrap_or(0)
         })
     };
+
     let name = name_node(session, id);
     let mut limit = session.topology_wait();
     loop {
@@ -332,6 +346,7 @@ async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
             session.print(text);
             return Ok(());
         }
+
         let after = measure_sync(&session.view);
         if before.iter().zip(after).all(|(before, after)| after <= *before) {
             let text = format!(

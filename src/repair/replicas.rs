@@ -53,16 +53,19 @@ impl Replicas {
         if self.linked.is_empty() {
             return Ok(None);
         }
+
         let (reader, asker) = match &mut self.connections {
             Some(connections) => connections,
             none => {
                 none.insert((session.connect(&self.primary).await?, session.connect(&self.primary).await?))
             }
         };
+
         let written = read_replication(reader).await?.unsigned("master_repl_offset").unwrap_or(0);
         // `WAIT` counts only the writes of its own connection. But if it cannot succeed, the primary asks all replicas for their
         // offsets at once, which they send only once a second otherwise.
         asker.send(&Pipeline::from_command(&["WAIT", "1000000", "1"])).await?;
+
         let end = Instant::now() + limit;
         let mut pause = Duration::from_millis(1);
         let behind = loop {
@@ -77,9 +80,11 @@ impl Replicas {
             }
             pause = LONGEST_PAUSE.min(2 * pause);
         };
+
         // An idle server notices the timeout of `WAIT` only at its next command.
         reader.call(&["PING"]).await?;
         asker.read().await?;
+
         if behind.is_empty() {
             return Ok(None);
         }

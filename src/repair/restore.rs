@@ -67,6 +67,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
         Some(kind) => kind.is_socket(),
         None => matches!(target, Target::Tcp(_)) || source.starts_with("unix://"),
     };
+
     let result = match parse_target(source).filter(is_server) {
         Some(target) => restore_server(session, &target, arguments).await?,
         None if source == "-" => restore_stream(session, open_standard_input().await?, arguments).await?,
@@ -103,6 +104,7 @@ pub(super) async fn restore_file(
     let _permit = session.reserve_transfer().await;
     let source = Source::File(Box::new(KeyReader::open(path).await?));
     let tally = transfer(session, restorer, Batch::default(), source, slots).await?;
+
     if tally.count() != keys {
         return Err(RepairError::Failed(format!(
             "{} had {}, and has changed meanwhile. So far: {tally}",
@@ -155,6 +157,7 @@ async fn confirm_file(session: &mut Session, name: &str, contents: &Contents) ->
     let Some(origin) = &contents.origin else {
         return confirm(session, Announcement::new(summary), &subject).await;
     };
+
     let age = format_seconds(wall_time().seconds_since(origin.saved_at()).max(0.0).round());
     let mut announcement = Announcement::new(format!("{summary} They were saved from {origin}, {age} ago."));
     if find_foreign_origin(session, contents).is_some() {
@@ -222,6 +225,7 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     let mut server = session.wait_for_connection(target, true, connect).await?;
     let before = read_state(&mut server).await?;
     let info = &before.info;
+
     if info.text("cluster_enabled") == Some("1") {
         return Err(RepairError::refuse(format!(
             "{target} is in cluster mode. Start the temporary server with `cluster-enabled no`. For a node of a cluster, use `repair \
@@ -248,11 +252,13 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
 
     let summary = format!("Restore the keys of {target} that the cluster lacks.");
     confirm(session, Announcement::new(summary), &format!("the {} of {target}", format_keys(keys))).await?;
+
     let mut scanner = KeyScanner::new(server, info, session.terminal);
     let libraries = scanner.read_libraries(info).await?;
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
     let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner), &SlotSet::all()).await?;
+
     if let Some(change) =
         read_state(&mut scanner.server).await?.find_change_since(&before, Reliance::RoleAndKeys)
     {

@@ -35,11 +35,13 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     } else {
         KeyWriter::create(newer.as_deref().unwrap_or(path), &way_out)?
     };
+
     let mut server = session.wait_for_named_server(node, true).await?;
     let target = server.target.clone();
     let info = server.read_info().await?;
     let announced = count_keys(&info);
     session.watch(&target, Reliance::RoleAndKeys).await?;
+
     let mut announcement =
         Announcement::new(format!("Copy the {} of {target} to {}.", format_keys(announced), file.name));
     let earlier = if newer.is_some() {
@@ -59,6 +61,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
         announcement = announcement.risk(obstacle.take());
     }
     session.confirm(&announce(announcement, &mut server).await?).await?;
+
     // What has gone to standard output cannot be taken back for another login.
     session.has_changed |= path == Path::new("-");
     let _permit = session.reserve_transfer().await;
@@ -68,6 +71,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     let mut file = file.with_origin(&session.read_origin(&mut server, &info).await?);
     let keys = copy_keys(session, &target, &mut file).await?;
     file.finish().await?;
+
     if let Some(newer) = newer {
         session.set_way_forward([]);
         if let Some(text) = obstacle {
@@ -80,6 +84,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
         session.print(format!("The earlier file is kept as {}.", earlier.display()));
         file.name = path.display().to_string();
     }
+
     session.print(match keys {
         0 => format!("{target} has no keys. Wrote an empty copy to {}.", file.name),
         _ => format!(
@@ -140,6 +145,7 @@ pub(super) async fn announce(
         announcement = announcement
             .caution(format!("Clients can read outdated values from {} until it is saved.", server.target));
     }
+
     if info.text("cluster_enabled") == Some("1") && info.text("role") == Some("master") {
         let table = server.read_table().await?;
         if let keys @ 1.. = count_foreign_keys(server, &info, &table).await?.keys {
@@ -150,6 +156,7 @@ pub(super) async fn announce(
             announcement = announcement.send(&server.target, command);
         }
     }
+
     Ok(announcement
         .send(&server.target, "SCAN, and for each key: MEMORY USAGE, DUMP, and its time of expiry"))
 }
@@ -167,11 +174,13 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
     let before = server.read_info().await?;
     let earlier_keys = file.keys;
     allow_reads(session, &mut server).await?;
+
     let is_in_cluster = before.text("cluster_enabled") == Some("1");
     let slots = if is_in_cluster { Some(open_all_slots(session, &mut server, &before).await?) } else { None };
     let mut scanner = KeyScanner::new(server, &before, session.terminal);
     scanner.importing = slots.as_ref().map(|(_, importing)| importing.clone()).unwrap_or_default();
     file.write_batch(&scanner.read_libraries(&before).await?).await?;
+
     let mut progress = Progress::new(session.terminal);
     loop {
         let batch = match scanner.read_batch().await {
@@ -192,11 +201,13 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
         }
         progress.report(|| format!("So far: {} saved.", format_keys(file.keys - earlier_keys)));
     }
+
     if let Some((readable, _)) = &slots
         && !readable.difference(&find_readable_slots(&scanner.server.read_table().await?)).is_empty()
     {
         return Err(fail_for_change(target));
     }
+
     session.conclude("").await?;
     // What cannot be undone now is tried again, and named, at the end of the run. The keys are complete in any case.
     session.undo().await.unwrap_or_default();
@@ -221,6 +232,7 @@ async fn list_needed_settings(server: &mut Connection, info: &Info) -> Result<Ve
             wanted.push("cluster-allow-reads-when-down");
         }
     }
+
     let mut needed = Vec::new();
     for name in wanted {
         match server.read_setting(name).await {
@@ -253,6 +265,7 @@ async fn open_all_slots(
     if is_replica {
         server.call(&["READONLY"]).await?;
     }
+
     let foreign = count_foreign_keys(server, info, &table).await?;
     if !is_replica {
         let imported = import_foreign_slots(session, server, &table, &foreign).await?;
@@ -260,6 +273,7 @@ async fn open_all_slots(
         let owned = table.own_row().map(|row| row.slots.clone()).unwrap_or_default();
         return Ok((find_readable_slots(&table).union(&imported), SlotSet::all().difference(&owned)));
     }
+
     if foreign.keys > 0 {
         let node = &server.target;
         let keys = format_keys(foreign.keys);

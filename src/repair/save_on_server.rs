@@ -47,6 +47,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
     let target = server.target.clone();
     let state = read_state(&mut server).await?;
     session.watch(&target, Reliance::RoleAndKeys).await?;
+
     let refuses_commands = state.info.text("master_link_status") == Some("down")
         && server.read_setting("replica-serve-stale-data").await?.as_deref() == Some("no");
     let mut announcement = Announcement::new(format!("Let {target} write its {}.", file.title));
@@ -55,6 +56,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
     }
     let announcement =
         announcement.send(&target, file.command).note(format!("This replaces its old {}.", file.title));
+
     let risk = find_lost_file(session, &target, &state).map(|why| {
         format!(
             "{target} has no keys, and {why}. Its old {} may have the only copy of them: copy that first.",
@@ -72,6 +74,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
     server.call(&[file.command]).await?;
     session.has_changed = true;
     session.undo().await?;
+
     let after = wait_until_idle(session, &mut server, file.command).await?;
     // A child that the server itself has ended leaves the status as it was.
     let is_new =
@@ -83,6 +86,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
         );
         return Err(RepairError::Failed(text));
     }
+
     let path = find_path(&mut server, &file).await.unwrap_or_else(|| "in its data directory".to_owned());
     let keys = format_keys(count_keys(&before));
     session
@@ -118,6 +122,7 @@ async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str)
         if !is_busy && (second.is_none() || second != info.unsigned("rdb_last_save_time")) {
             return Ok(info);
         }
+
         let keys = info.unsigned("current_save_keys_processed");
         if keys != written {
             end = Instant::now() + STALL_LIMIT;
@@ -129,6 +134,7 @@ async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str)
                 server.target
             )));
         }
+
         let total = info.unsigned("current_save_keys_total").unwrap_or(0);
         progress.report(|| format!("Waiting for {what}: {} of {total} keys.", keys.unwrap_or(0)));
         tokio::time::sleep(PAUSE).await;

@@ -21,6 +21,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &Saved) -> Result<()> {
             "{name} is no file of `repair save`. `repair saved` lists these files."
         )));
     }
+
     if arguments.remove {
         terminal.print(&format!(
             "Remove {}.\nNote: The file may have the only copy of its keys.",
@@ -32,6 +33,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &Saved) -> Result<()> {
         terminal.print(&format!("Removed {name}."));
         return Ok(());
     }
+
     let mut output = tokio::fs::File::from_std(open_standard_output()?);
     let copy = async {
         let mut input = tokio::io::BufReader::with_capacity(1 << 20, tokio::fs::File::open(path).await?);

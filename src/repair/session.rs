@@ -133,6 +133,7 @@ impl Session {
         if self.consent.is_given() {
             return Ok(false);
         }
+
         self.announced = Arc::clone(&self.view);
         let text = announcement.to_string();
         if text != self.agreed {
@@ -143,6 +144,7 @@ impl Session {
             self.ask_to_go_on().await?;
             self.agreed = text;
         }
+
         self.consent.set(true);
         Ok(self.terminal.is_interactive())
     }

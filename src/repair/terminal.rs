@@ -116,6 +116,7 @@ impl Terminal {
                 "There is no terminal to ask on. Add --yes to go on.".to_owned(),
             ));
         }
+
         let _input = INPUT.lock().await;
         match read_answer(&self.add_label(&format!("{question} [y/N] "))).await.trim().to_lowercase().as_str()
         {
@@ -164,6 +165,7 @@ pub(super) fn read_password_line() -> Result<SecretString> {
     {
         line.extend(byte);
     }
+
     match String::from_utf8(line) {
         Ok(line) if (1..=MAX_PASSWORD_BYTES).contains(&line.len()) => Ok(line.trim_end_matches('\r').into()),
         _ => Err(RepairError::Invalid(

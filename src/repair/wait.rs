@@ -24,6 +24,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Wait) -> Result<()> {
         "plan",
         Some("Way forward: Do not go on with the plan. Run `check` for the next steps.".to_owned()),
     );
+
     let first = Arc::clone(&session.view);
     let member = find_node(&first, node).ok();
     // A replica copies whatever its primary has.
@@ -33,12 +34,14 @@ pub(super) async fn run(session: &mut Session, arguments: &Wait) -> Result<()> {
     if let Some(target) = primary.and_then(Member::replies_at) {
         session.watch(target, Reliance::RoleAndKeys).await?;
     }
+
     let seconds = session.view.members.iter().map(limit_restart).max().unwrap_or_default();
     let find = |view: &ClusterView| find_restarted(view, node, old_process.as_deref());
     let what = format!("{node} to restart and get all data");
     session.wait_with_pauses(&what, Duration::from_secs(seconds), PAUSE, |view| find(view).ok()).await;
     let why = |why| RepairError::Failed(format!("{node} is not back after {seconds} s: {why}."));
     let target = find(&session.view).map_err(why)?;
+
     let restarted = find_node(&session.view, node).ok().filter(|node| node.is_primary());
     let counts = member
         .filter(|member| !member.is_loading())
@@ -50,5 +53,6 @@ pub(super) async fn run(session: &mut Session, arguments: &Wait) -> Result<()> {
             format_keys(before)
         )));
     }
+
     session.conclude(format!("{node} is back at {target}, and has all data.")).await
 }

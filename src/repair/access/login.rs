@@ -24,6 +24,7 @@ impl Access {
         if !terminal.is_interactive() {
             return false;
         }
+
         terminal.print_error(&error.to_string());
         let Some((username, password)) = terminal.ask_for_login(&self.username).await else { return false };
         self.username = username;

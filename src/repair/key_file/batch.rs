@@ -60,6 +60,7 @@ pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>
         if needs_asking {
             pack_command(&mut bytes, &["ASKING"]);
         }
+
         let digits = key.expires_at.checked_ilog10().unwrap_or(0) + 1;
         // Writing to memory cannot fail.
         write!(bytes, "*5\r\n$7\r\nRESTORE\r\n${}\r\n", key.name.len()).unwrap_or_default();
@@ -73,6 +74,7 @@ pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>
         }
         bytes.extend_from_slice(b"\r\n$6\r\nABSTTL\r\n");
     }
+
     parts.push(Cow::Owned(bytes));
     parts
 }

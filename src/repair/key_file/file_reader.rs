@@ -65,6 +65,7 @@ impl KeyReader {
             Err(ReadError::Damaged) => Vec::new(),
             Err(error) => return Err(this.reject(&error)),
         };
+
         this.contents.head_bytes = this.input.offset;
         this.contents.origin = first.get(2).and_then(|text| serde_json::from_slice(text).ok());
         let problem = match first.get(1).and_then(|text| text.strip_prefix(FILE_HEAD.as_bytes())) {
@@ -97,6 +98,7 @@ impl KeyReader {
     async fn fill_batch(&mut self) -> std::result::Result<Batch, ReadError> {
         let mut batch = Batch { database: self.database, ..Batch::default() };
         let start = self.input.offset;
+
         while batch.keys.len() < BATCH_KEYS && self.input.offset - start < BATCH_BYTES {
             let checksum = self.input.checksum.sum();
             match &mut self.input.read_command().await?.ok_or(ReadError::CutOff)?[..] {

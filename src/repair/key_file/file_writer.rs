@@ -114,6 +114,7 @@ impl KeyWriter {
             self.database = database;
             pack_command(&mut self.pending, &["SELECT", &database.to_string()]);
         }
+
         self.is_within_keys = true;
         self.write_pending().await?;
         let keys = Vec::from_iter(keys.into_iter().map(|key| (key, false)));
@@ -148,6 +149,7 @@ impl KeyWriter {
         pack_command(&mut self.pending, &["ECHO", &format_file_end(self.keys, self.checksum.sum())]);
         self.write_pending().await?;
         self.output.flush().await.map_err(|error| self.fail(&error))?;
+
         if let Some(path) = self.unfinished.clone() {
             self.sync().await?;
             // So that the name survives a crash, too. Not all file systems can do that.

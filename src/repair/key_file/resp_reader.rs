@@ -49,12 +49,14 @@ impl RespReader {
                 Some(first) if self.offset == start && *first != b'*' => return Err(ReadError::Damaged),
                 Some(_) => {}
             }
+
             let mut rest = buffer;
             let decoded = self.decoder.decode(&mut rest).map_err(|_| ReadError::Damaged)?;
             let used = buffer.len() - rest.len();
             self.checksum.update(&buffer[..used]);
             self.input.consume(used);
             self.offset += used as u64;
+
             match decoded {
                 Some(Reply::Array(words)) => {
                     return words.into_iter().map(into_word).collect::<Result<_, _>>().map(Some);

@@ -40,10 +40,12 @@ pub(crate) async fn count_foreign_keys(
         server.select(database).await?;
         counts.extend(count_slots(server, &unreadable).await?.0);
     }
+
     let readable = find_readable_slots(&server.read_table().await?);
     counts.retain(|(slot, _)| !readable.contains(*slot));
     let mut found =
         ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
+
     if found.keys == 0 && hides_foreign_keys(info) {
         // Writes distort a count, so three in a row must miss keys.
         found.keys = u64::MAX;
@@ -99,6 +101,7 @@ pub(crate) async fn import_foreign_slots(
         None if foreign.keys == 0 => return Ok(SlotSet::new()),
         None => find_hidden_slots(session, server, table, foreign.keys).await?,
     };
+
     // A mark that another program has set since is not ours to remove.
     let unmarked = slots.difference(&find_readable_slots(&server.read_table().await?));
     let owners = find_owners(table, &unmarked).map_err(|unowned| refuse_unowned(server, &unowned))?;
@@ -108,6 +111,7 @@ pub(crate) async fn import_foreign_slots(
             "If this run is killed, send: {target}> CLUSTER SETSLOT SLOT STABLE, for the slots {unmarked}"
         ));
     }
+
     session.add_marks(&server.target, &unmarked);
     for chunk in owners.into_iter().collect_vec().chunks(SLOTS_AT_ONCE) {
         server.call_all(&chunk.iter().map(|(slot, owner)| write_import(*slot, *owner)).collect_vec()).await?;
@@ -136,6 +140,7 @@ async fn find_hidden_slots(
     let foreign = SlotSet::all().difference(&find_readable_slots(table));
     let mut peers = table.table.rows.iter().filter(|row| row.id != table.myself && row.is_voting_primary());
     let peer = peers.next().ok_or_else(|| refuse_unowned(server, &foreign))?.id;
+
     let migrations = session.look().await.open_migrations();
     let mut running = migrations.iter().filter(|open| !open.is_left_over && is_moving(session, open));
     if running.any(|open| [open.source, open.target].contains(&Some(table.myself))) {
@@ -146,6 +151,7 @@ async fn find_hidden_slots(
             format_keys(keys)
         ))?;
     }
+
     let mut found = SlotSet::new();
     for chunk in foreign.iter().collect_vec().chunks(SEARCHED_AT_ONCE) {
         found = found.union(&search_slots(server, chunk, peer).await?);
@@ -169,10 +175,12 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
         commands.push(format_words(&format!("CLUSTER SETSLOT {slot} STABLE")));
     }
     commands.push(format_words("EXEC"));
+
     let replies = server.call_all(&commands).await?;
     let replies = replies.last().and_then(Reply::array).and_then(<[Reply]>::split_first);
     let (table, replies) = replies.ok_or_else(|| server.reject_reply("EXEC"))?;
     let table = parse_single_table(table).ok_or_else(|| server.reject_reply("CLUSTER NODES"))?;
+
     // A migration has begun in the last moment, and gets its marks back.
     for mark in table.open_slots.iter().filter(|mark| slots.contains(&mark.slot)) {
         let direction = if mark.direction == SlotDirection::Importing { "IMPORTING" } else { "MIGRATING" };
@@ -180,6 +188,7 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
             .call(&format_words(&format!("CLUSTER SETSLOT {} {direction} {}", mark.slot, mark.peer)))
             .await?;
     }
+
     // Each slot has three replies: to IMPORTING, to COUNTKEYSINSLOT and to STABLE.
     let key_counts = replies.iter().skip(1).step_by(3).map(|count| count.unsigned().unwrap_or(0));
     let counts = slots.iter().copied().zip(key_counts).collect_vec();

@@ -75,9 +75,11 @@ impl Owner {
             }
             result => result?,
         }
+
         let mut outcomes = self.find_existing(keys).await?;
         let missing = Vec::from_iter(outcomes.iter().positions(|outcome| *outcome == Outcome::Restored));
         let sizes = Vec::from_iter(missing.iter().map(|index| keys[*index].0.count_bytes()));
+
         let mut done = 0;
         while done < missing.len() {
             let count = match self.count_fitting(&sizes[done..], terminal, question).await {
@@ -90,6 +92,7 @@ impl Owner {
                 }
                 Err(error) => return Err(error),
             };
+
             let part = &missing[done..done + count];
             let results = self.send_keys(&Vec::from_iter(part.iter().map(|index| keys[*index]))).await?;
             for (index, outcome) in part.iter().zip(results) {
@@ -106,6 +109,7 @@ impl Owner {
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
         self.server.send_restores(&pack_restores(keys.iter().copied())).await?;
+
         let mut outcomes = Vec::with_capacity(keys.len());
         let now = wall_time().0 / 1000;
         for (key, needs_asking) in keys {
@@ -116,6 +120,7 @@ impl Owner {
                 Err(outcome) => outcome,
             });
         }
+
         self.server.patience = usual_patience;
         Ok(outcomes)
     }
@@ -130,6 +135,7 @@ impl Owner {
             pipeline.push(&[&b"EXISTS"[..], &key.name]);
         }
         self.server.send(&pipeline).await?;
+
         let mut outcomes = Vec::with_capacity(keys.len());
         for (key, needs_asking) in keys {
             outcomes.push(match self.read_reply("EXISTS", *needs_asking).await? {
@@ -155,11 +161,13 @@ impl Owner {
             let reply = self.server.read().await?;
             self.server.check("ASKING", reply)?;
         }
+
         let reply = self.server.read().await?;
         let (code, text) = match self.server.check(command, reply) {
             Err(RepairError::ErrorReply { code, text, .. }) => (code, text),
             result => return result.map(Ok),
         };
+
         let reason = format!("{} refuses {command}: {code} {text}", self.server.target);
         Ok(Err(match &*code {
             // A client has written the key since EXISTS.
@@ -183,11 +191,13 @@ impl Owner {
         if !self.minds_memory {
             return Ok(sizes.len());
         }
+
         let info = Info::parse(&self.server.call_for_text(&["INFO", "memory"]).await?);
         let Some(memory) = MemoryUse::from_info(&info).filter(|memory| memory.limit.is_some()) else {
             self.minds_memory = false;
             return Ok(sizes.len());
         };
+
         if let Some((size @ MEASURED_SIZE.., used)) = self.last_single.take() {
             self.growth = self.growth.max(memory.used.saturating_sub(used).div_ceil(size)).min(MAX_GROWTH);
         }
@@ -195,6 +205,7 @@ impl Owner {
             self.last_single = (count == 1).then_some((sizes[0], memory.used));
             return Ok(count);
         }
+
         let info = self.server.read_info().await?;
         let _turn = question.lock().await;
         match Overflow::from_info(&self.server.target, memory, &info) {
@@ -204,6 +215,7 @@ impl Owner {
                 terminal.ask("Go on?").await?;
             }
         }
+
         self.minds_memory = false;
         Ok(sizes.len())
     }

@@ -50,6 +50,7 @@ impl Restorer {
             let mut owner = session.connect(&target).await?;
             session.set_temporarily(&mut owner, FULL_COVERAGE, "no").await?;
         }
+
         Ok(Self {
             routes: Routes::from_view(&session.view),
             owners: BTreeMap::new(),
@@ -71,6 +72,7 @@ impl Restorer {
         let mut keys =
             batch.keys.iter().sorted_by_key(|key| &key.name).dedup_by(|a, b| a.name == b.name).collect_vec();
         self.tally.existing += (batch.keys.len() - keys.len()) as u64;
+
         let end = Instant::now() + session.topology_wait();
         let mut existing = Vec::new();
         let mut has_waited = false;
@@ -79,10 +81,12 @@ impl Restorer {
             let counted = self.tally.add(&mut keys, &mut existing, outcomes);
             session.has_changed |= self.tally.restored > 0;
             session.set_failure_note("tally", Some(format!("So far: {}", self.tally)));
+
             let Some(obstacle) = counted? else { break };
             if Instant::now() >= end {
                 return Err(RepairError::Failed(format!("Keys cannot be restored now: {obstacle}.")));
             }
+
             self.progress.report(|| format!("Waiting: {obstacle}."));
             tokio::time::sleep(PAUSE).await;
             self.routes = Routes::from_view(&*session.look().await);
@@ -90,6 +94,7 @@ impl Restorer {
             self.unmoved.clear();
             has_waited = true;
         }
+
         if has_waited {
             session.check_watched().await?;
         }
@@ -131,6 +136,7 @@ impl Restorer {
                 return vec![((0..keys.len()).collect(), Err(error))];
             }
         }
+
         let mut shares: BTreeMap<&Target, (Vec<usize>, Vec<_>)> = BTreeMap::new();
         for (index, (key, slot)) in keys.iter().zip(slots).enumerate() {
             let is_unmoved =
@@ -151,12 +157,14 @@ impl Restorer {
                 Err(outcome) => results.push((vec![index], Ok(vec![outcome]))),
             }
         }
+
         for target in shares.keys().copied().collect_vec() {
             if let Err(error) = self.receipts.watch(session, target).await {
                 let (indices, _) = shares.remove(target).unwrap_or_default();
                 results.push((indices, Err(error)));
             }
         }
+
         let session = &*session;
         let question = &self.question;
         let transfers = shares.into_iter().map(|(target, (indices, share))| {
@@ -170,6 +178,7 @@ impl Restorer {
                 (Some(owner), (indices, outcomes))
             }
         });
+
         for (owner, result) in join_all(transfers).await {
             self.owners.extend(owner.map(|owner| (owner.server.target.clone(), owner)));
             results.push(result);
@@ -182,6 +191,7 @@ impl Restorer {
         if self.unmoved.contains_key(&(database, slot)) {
             return Ok(());
         }
+
         let mut owner = connect(session, target, self.owners.remove(target)).await?;
         owner.server.select(database).await?;
         let count = owner.server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]).await?;
@@ -189,6 +199,7 @@ impl Restorer {
             .server
             .call(&["CLUSTER", "GETKEYSINSLOT", &slot.to_string(), &count.max(1).to_string()])
             .await?;
+
         let names = reply.array().unwrap_or_default().iter().filter_map(Reply::bytes).map(<[u8]>::to_vec);
         self.unmoved.insert((database, slot), names.collect());
         self.owners.insert(target.clone(), owner);
@@ -201,6 +212,7 @@ impl Restorer {
             String::from_utf8_lossy(code.split(|byte| *byte == b'\n').next().unwrap_or_default());
         let name =
             first_line.split_whitespace().find_map(|word| word.strip_prefix("name=")).unwrap_or_default();
+
         let mut is_loaded = false;
         for id in session.view.owners().filter(|owner| owner.is_up()).map(|owner| owner.id).collect_vec() {
             let mut server = session.connect_to(id).await?;
@@ -218,6 +230,7 @@ impl Restorer {
                 Err(error) => return Err(error),
             }
         }
+
         if is_loaded {
             self.tally.libraries += 1;
         }

@@ -89,7 +89,9 @@ impl KeyScanner {
         {
             self.list_keys(cursor).await?;
         }
+
         let count = self.count_next_batch();
+
         let usual_patience = self.server.patience;
         if let Some((name, size @ HUGE_KEY_BYTES..)) = self.listed.front() {
             self.terminal.print(&format!(
@@ -102,6 +104,7 @@ impl KeyScanner {
             self.terminal.ask("Go on?").await?;
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
+
         expect_size(&mut self.server, self.listed.front().map_or(0, |(_, size)| *size));
         let names = Vec::from_iter(self.listed.iter().take(count).map(|(name, _)| &name[..]));
         let keys = read_keys(&mut self.server, &self.info, &names, &self.importing).await?;
@@ -131,6 +134,7 @@ impl KeyScanner {
         };
         let next: u64 =
             next.text().and_then(|text| text.parse().ok()).ok_or_else(|| self.server.reject_reply("SCAN"))?;
+
         let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
         names.retain(|name| !self.reads_only_importing || self.importing.contains(compute_slot(name)));
         let sizes = self.measure_keys(&names).await?;
@@ -168,6 +172,7 @@ pub(crate) async fn read_keys(
         Some(false) => ("PTTL", read_milliseconds(server).await?),
         _ => ("PEXPIRETIME", 0),
     };
+
     let mut replies = call_for_keys(server, &[&["DUMP"], &[command]], names, importing).await?.into_iter();
     let mut keys = Vec::with_capacity(names.len());
     for name in names {
@@ -207,6 +212,7 @@ pub(crate) async fn call_for_keys(
     let mut words = Vec::new();
     let mut sent = Vec::new();
     let imports = !importing.is_empty();
+
     for name in names {
         for command in commands {
             if imports && importing.contains(compute_slot(name)) {
@@ -220,6 +226,7 @@ pub(crate) async fn call_for_keys(
         }
     }
     server.send(&pipeline).await?;
+
     let mut replies = Vec::with_capacity(sent.len());
     let mut failure = None;
     for command in sent {

@@ -70,6 +70,7 @@ impl Files<'_> {
             Some(path) => (path.with_file_name(own_name), None),
             None => (own_name, None),
         };
+
         let address = session.view.member(node).and_then(|member| session.write_address(member));
         let [save, restore] = session.write_streams(&address.unwrap_or_else(|| node.to_string()), &path);
         let way_out = format!(
@@ -128,6 +129,7 @@ async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &m
     }
     session.print(format!("Read {} of {target}.", format_keys(keys?)));
     writer.finish().await?;
+
     if let Some(wanted) = wanted {
         match save::give_name_to_newer(writer.name.as_ref(), wanted).await {
             Ok(earlier) => {
@@ -138,6 +140,7 @@ async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &m
             Err(error) => session.print(error.to_string()),
         }
     }
+
     session.print(format!(
         "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
         writer.name

@@ -20,6 +20,7 @@ pub(super) async fn describe_merge(session: &Session, origin: &Origin, slots: &S
     for owner in session.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)) {
         total = total.zip(count_keys(session, owner, slots).await).map(|(total, keys)| total + keys);
     }
+
     let own = match total {
         Some(0) => return None,
         Some(keys) => format!("the {}", format_keys(keys)),

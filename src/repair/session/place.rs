@@ -18,6 +18,7 @@ impl Session {
         };
         let seeds = command.seeds.iter().chain(seed).map(|name| (name, true));
         let receivers = command.operation.list_receivers().into_iter().map(|name| (name, false));
+
         for (name, is_seed) in seeds.chain(receivers) {
             // A member that does not reply is awaited by the operation. Another server may have taken its address, though.
             let is_member = find_node(&self.view, name).is_ok_and(|node| node.replaced_by.is_none());

@@ -135,12 +135,14 @@ impl Session {
         let Some(share) = &mut self.share else {
             return terminal.ask("Go on?").await;
         };
+
         // Each call holds a read lock until it has printed its announcement, so the write lock waits for all calls.
         share.announcement = None;
         drop(share.run.announcements.write().await);
         if share.asks_separately {
             return terminal.ask("Go on?").await;
         }
+
         let ask =
             async || terminal.without_label().ask("One answer counts for all of them. Go on?").await.is_ok();
         let has_agreed = *share.run.has_agreed.get_or_init(ask).await;
@@ -152,6 +154,7 @@ impl Session {
         let Some(share) = &mut self.share else {
             return self.access.replace_login(error, self.terminal).await;
         };
+
         let mut cluster = share.run.cluster.lock().await;
         if cluster.logins == share.login {
             if cluster.is_last_login || !cluster.access.replace_login(error, self.terminal).await {

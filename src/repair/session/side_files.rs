@@ -74,6 +74,7 @@ impl Session {
             let keys = format_keys(file.keys);
             self.print(format!("Both nodes had {keys}. The values that were dropped are in {}.", file.name));
         }
+
         let Some(mut file) = self.files.backup.take() else { return Ok(()) };
         if has_succeeded {
             file.discard();
@@ -84,6 +85,7 @@ impl Session {
                 file.name,
                 format_keys(file.keys)
             ));
+
             let seed = self.view.any_replying_member().and_then(|node| self.write_address(node));
             if self.is_disturbed
                 && let Some(seed) = seed

@@ -22,6 +22,7 @@ impl Session {
         });
         let save = self.write_without_terminal(save);
         let restore = self.write_without_terminal(restore);
+
         match self.access.write_login_by_input() {
             Some(login) => [
                 format!("  $ printf '%s\\n' \"$PASSWORD\" | {save} {login} > {file}"),
@@ -45,6 +46,7 @@ impl Session {
         let start =
             if operator.uses_exec() { operator.write_call_without_terminal() } else { EXPORTER.to_owned() };
         let mut words = vec![start, Repair { operation, ..self.command.clone() }.to_command_line()];
+
         let has_other_login = self.access.write_login_by_input().is_some();
         for flag in self.access_flags.iter().filter(|flag| *flag != "--yes") {
             let is_login =

@@ -47,6 +47,7 @@ impl Session {
             server.target,
             back.map(quote_for_shell).join(" ")
         ));
+
         self.add_undo(&server.target, &back);
         let result = server.call(&["CONFIG", "SET", name, value]).await;
         if matches!(result, Err(RepairError::Denied { .. } | RepairError::ErrorReply { .. })) {
@@ -78,6 +79,7 @@ impl Session {
         if self.leftovers.marks.is_empty() {
             return;
         }
+
         let view = self.look().await;
         for (target, mut slots) in std::mem::take(&mut self.leftovers.marks) {
             let node = view.members.iter().find(|node| node.replies_at() == Some(&target));
@@ -160,6 +162,7 @@ impl Session {
         let closed =
             self.close_files(result.is_ok()).await.inspect_err(|error| print_error(&error.to_string()));
         let Some(error) = result.and(closed).err().filter(|error| error.exit_code() != 0) else { return 0 };
+
         for note in self.leftovers.notes.values() {
             self.terminal.print_error(note);
         }
@@ -170,6 +173,7 @@ impl Session {
                  and ends the hold. `repair release {name}` only ends it."
             ));
         }
+
         if self.leaves_work(&error) {
             self.print_way_forward();
         } else {

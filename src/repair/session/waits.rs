@@ -48,6 +48,7 @@ impl Session {
             if view.has_reply() || view.members.iter().any(|member| member.info().is_some()) {
                 return Ok(view);
             }
+
             if let Some(seed) = view.failed_seeds.iter().find(|seed| is_about_login(&seed.error)) {
                 return Err(RepairError::from_query(&seed.target, seed.error.clone()));
             }
@@ -60,6 +61,7 @@ impl Session {
                 let advice = advice.map(|text| format!("\nTo connect, {text}")).unwrap_or_default();
                 return Err(RepairError::Unreachable(join_first(errors, 3) + &advice));
             }
+
             progress.report(|| "Waiting for a node to reply.".to_owned());
             sleep(PAUSE).await;
         }
@@ -112,11 +114,13 @@ impl Session {
                 }
                 Err(error) => return Err(error),
             };
+
             let view = Arc::clone(&self.view);
             let member = view.member(id);
             if member.is_some_and(|member| member.is_up() && !member.is_loading()) {
                 return Ok(id);
             }
+
             let reason = member.and_then(Member::query_error).cloned();
             if reason.as_ref().is_some_and(is_about_login)
                 || !wait.goes_on(name, member.and_then(Member::info)).await

@@ -76,6 +76,7 @@ impl Session {
                 | Operation::Resync(_)
                 | Operation::CopyFunctions(_)
         );
+
         if is_refused && changes_topology {
             self.terminal.print_error(&advise_after_refusal(&self.view));
         }
@@ -86,6 +87,7 @@ impl Session {
         let operator = &self.access.cluster().service.operator;
         let is_pasted = operator.uses_exec() && self.terminal.is_interactive();
         let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
+
         let mut call = match (operation, &self.rejoin_group) {
             (Operation::Rejoin(_), Some(group)) => group.to_repeated_call(),
             _ => Repair { operation: operation.clone(), ..self.command.clone() },
@@ -96,11 +98,13 @@ impl Session {
         if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
             assign.to.take_if(|name| self.has_left_with_unowned_keys(name));
         }
+
         let mut names = call.seeds.iter().chain(call.operation.list_nodes());
         if !names.any(|name| find_node(&self.view, name).is_ok_and(Member::is_up)) {
             let entry = self.view.any_replying_member().filter(|node| node.is_up());
             call.seeds.extend(entry.and_then(|node| self.write_address(node)));
         }
+
         let words = [start, call.to_command_line()].into_iter().chain(self.access_flags.clone());
         Vec::from_iter(words).join(" ")
     }

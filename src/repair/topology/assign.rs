@@ -25,6 +25,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()>
             return run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await;
         }
     }
+
     let mut request =
         Request { slots: arguments.slots.clone(), is_gone: arguments.owner_is_gone, ..Request::default() };
     if let Some(name) = &arguments.to {
@@ -38,6 +39,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()>
             Err(error) => return Err(error),
         };
     }
+
     let decide = async |session: &Session| {
         let heir = request.to.and_then(|id| session.view.member(id));
         let is_given = heir.is_some_and(|heir| request.slots.difference(&heir.slots).is_empty());

@@ -22,11 +22,13 @@ async fn find_key_places(session: &Session, node: &Member) -> Result<KeyPlaces> 
     let mut places = KeyPlaces::default();
     let info = server.read_info().await?;
     let table = server.read_table().await?;
+
     let foreign = count_foreign_keys(&mut server, &info, &table).await?;
     if foreign.slots.is_empty() {
         places.hidden = foreign.keys;
     }
     places.slots = foreign.slots;
+
     // The slots that it imports, and those that only its own table gives it, are not foreign.
     let accepted = session.view.reference_row(node.id).map(|row| row.slots.clone()).unwrap_or_default();
     let imported = table.owned_or_importing_slots().difference(&accepted.intersection(&node.slots));

@@ -42,11 +42,13 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         };
         return run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await;
     };
+
     let target = session.wait_for_node(name).await?;
     let mut server = session.connect_to(owner).await?;
     let info = server.read_info().await?;
     let origin = session.read_origin(&mut server, &info).await?;
     session.open_backup(&owner.to_string(), &origin);
+
     // Only a second poll has the shard ids, which show the successor of a failed node.
     session.reach_cluster().await?;
     let announce = async |session: &Session| match decide_move(&session.view, owner, target) {
@@ -58,6 +60,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         other => Ok(other),
     };
     let Some(plan) = agree(session, &announce).await? else { return Ok(()) };
+
     // An owner that gives away its last slot becomes a replica.
     let keeps_role =
         session.view.member(owner).is_some_and(|owner| !owner.slots.difference(&plan.terms).is_empty());
@@ -67,6 +70,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
     session
         .watch_as_announced(&find_target(&session.view, &target.to_string())?, Reliance::RoleAndKeys)
         .await?;
+
     if !plan.terms.is_empty() {
         // The printed plan also has the commands with placeholders.
         let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;
@@ -77,6 +81,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         move_slots(session, Migration::open(session, owner, target).await?, &plan.terms, target).await?;
         session.look().await;
     }
+
     let decide = async |session: &Session| Ok(decide_move(&session.view, owner, target));
     let attempts = Attempts { interval: REPEAT, limit: session.gossip_wait(), failure: FAILURE };
     carry_out(session, &Plan { terms: SlotSet::new(), ..plan }, attempts, &decide).await
@@ -92,6 +97,7 @@ async fn describe_keys(
     let mut migration = Migration::open(session, owner, target).await?;
     let migrate = migration.describe();
     migration.owner.check_permission(&migrate.words).await?;
+
     let mut keys = 0u64;
     let mut bytes = 0;
     let mut huge = Vec::new();
@@ -107,6 +113,7 @@ async fn describe_keys(
             }
         }
     }
+
     plan.summary += &format!(" Keys to move: {keys} ({}).", format_bytes(bytes));
     plan.commands.push(migrate);
     for server in [&migration.target, &migration.owner] {
@@ -114,6 +121,7 @@ async fn describe_keys(
     }
     plan.summary +=
         " A key on both nodes keeps the value of the owner, and the other value is saved to a file first.";
+
     if !huge.is_empty() {
         plan.cautions
             .push(format!("Both nodes serve no client while a huge key moves: {}.", list_nodes(huge)));
@@ -123,6 +131,7 @@ async fn describe_keys(
         Some(Overflow::Harmful(text)) => plan.risks.push(text),
         None => {}
     }
+
     if keys > 0 && !session.has_backup() {
         let target = &migration.target.target.clone();
         let replicas = Replicas::find(session, &mut migration.target).await?;
@@ -153,9 +162,11 @@ async fn move_slots(
     if doubles.values().any(|keys| !keys.is_empty()) {
         save_doubles(session, &mut migration, &doubles, target).await?;
     }
+
     let mut replicas = Replicas::find(session, &mut migration.target).await?;
     // A replica that lags shows before the first key is deleted.
     replicas.require_copies(session).await?;
+
     let mut moved = 0;
     let mut progress = Progress::new(session.terminal);
     for slot in slots.iter() {
@@ -171,6 +182,7 @@ async fn move_slots(
                 moved += batch.len();
                 progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
+
             // The owner deletes the keys that it has in a slot when it learns that the slot has moved.
             if !list_keys(&mut migration.owner, slot).await?.is_empty() {
                 return Err(RepairError::Failed(format!(
@@ -179,6 +191,7 @@ async fn move_slots(
                 )));
             }
         }
+
         let words = ["CLUSTER", "SETSLOT", &slot.to_string(), "NODE", &target.to_string()];
         migration.target.call(&words).await?;
         // An owner that has lost its last slot is a replica by now, and refuses this. The next poll shows the result.
@@ -187,6 +200,7 @@ async fn move_slots(
             Err(error) => return Err(error),
         }
     }
+
     session.print(format!("Moved {}.", format_keys(moved as u64)));
     Ok(())
 }
@@ -206,6 +220,7 @@ async fn move_batch(
             Err(error) => return Err(error),
         }
     }
+
     // A restore of the backup overwrites no old value. So the replicas must have the new one while the owner still does.
     let passes: &[&[&str]] = if replaces { &[&["COPY", "REPLACE"], &["REPLACE"]] } else { &[&[]] };
     for options in passes {
@@ -235,6 +250,7 @@ async fn save_doubles(
     let info = migration.target.read_info().await?;
     let origin = session.read_origin(&mut migration.target, &info).await?;
     migration.target.patience = LONG_REPLY_TIMEOUT;
+
     for (database, names) in doubles {
         migration.select(*database).await?;
         // One at a time: a key is usually on both nodes because it was too large for MIGRATE.

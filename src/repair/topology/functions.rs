@@ -20,10 +20,12 @@ pub(crate) async fn run(session: &mut Session, arguments: &CopyFunctions) -> Res
         Ok(decide(&session.view, &read_libraries(session, source).await?, &nodes, arguments.replace))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+
     watch_receivers(session, &plan.commands, Reliance::Role).await?;
     let mut server = session.connect_to(source).await?;
     let dump = server.call_for_value(&["FUNCTION", "DUMP"]).await?;
     let payload = dump.bytes().ok_or_else(|| server.reject_reply("FUNCTION DUMP"))?;
+
     for command in &plan.commands {
         session
             .connect(&command.target)
@@ -32,6 +34,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CopyFunctions) -> Res
             .await?;
         session.has_changed = true;
     }
+
     let Err(Stop::Done(text)) = decide(session).await? else {
         return Err(RepairError::Failed("The libraries still differ from those of the source.".to_owned()));
     };

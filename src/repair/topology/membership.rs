@@ -32,6 +32,7 @@ pub(crate) async fn run_forget(session: &mut Session, arguments: &Forget) -> Res
             Err(error) => return Err(error),
         }
     }
+
     if ids.is_empty() {
         return Ok(());
     }
@@ -45,10 +46,12 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
     for name in &arguments.nodes {
         targets.push(find_target(&session.view, name)?);
     }
+
     for target in [&guide].into_iter().chain(&targets) {
         session.wait_for_server(target, true).await?;
     }
     session.look().await;
+
     let decide = async |session: &Session| {
         let guide = read_server(session, &guide).await?;
         let mut nodes = Vec::new();
@@ -59,6 +62,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
         if !arguments.as_replica {
             return Ok(meet::decide(&session.view, &guide, &nodes));
         }
+
         for node in &nodes {
             let keyspace = session.connect(&node.target).await?.call_for_text(&["INFO", "keyspace"]).await?;
             if keyspace.contains(":keys=") {
@@ -68,6 +72,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
         Ok(meet::decide_as_replicas(&session.view, &guide, &nodes, &filled))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+
     for target in &targets {
         session.watch_as_announced(target, Reliance::Process).await?;
     }
@@ -77,6 +82,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
             if arguments.as_replica { Reliance::RoleAndKeys } else { Reliance::Process },
         )
         .await?;
+
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
     // Since Redis 7.2, the next ping of any peer can bring a ban back. Each peer pings within half of the node timeout.
     let table = read_server(session, &guide).await?.rows;
@@ -88,6 +94,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
     // In any case one more poll follows, which shows the replicas that still call an old address.
     let ping_time = Duration::from_secs_f64(session.view.node_timeout() / 2.0 + 1.0);
     let proof = if targets.iter().any(is_new) { ping_time } else { PAUSE };
+
     let met_at = Cell::new(None);
     let decide_lastingly = async |session: &Session| {
         let decision = decide(session).await?;
@@ -100,6 +107,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
         let is_recent = met_at.get().is_some_and(|at| at.elapsed() < proof);
         Ok(if is_recent { Err(Stop::Wait(failure.to_owned())) } else { decision })
     };
+
     carry_out(
         session,
         &plan,
@@ -112,6 +120,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
 pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
     let target = find_target(&session.view, &id.to_string())?;
+
     let decide = async |session: &Session| {
         let mut plan = match resync::decide(&session.view, id) {
             Ok(plan) => plan,
@@ -128,13 +137,16 @@ pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Res
     let [reset, meet, replicate] = &plan.commands[..] else {
         return Err(RepairError::refuse("The plan is incomplete."));
     };
+
     let mut server = session.connect(&target).await?;
     for command in [meet, replicate] {
         server.check_permission(&command.words).await?;
     }
+
     let primary = find_target(&session.view, &plan.terms.to_string())?;
     session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
     session.watch_as_announced(&target, Reliance::Process).await?;
+
     // Once the node is reset, the call itself would be refused.
     let guide = session
         .view
@@ -145,12 +157,14 @@ pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Res
         Operation::Meet(Meet { guide, nodes: vec![arguments.node.clone()], as_replica: true }),
         Operation::Wait(Wait { node: arguments.node.clone(), old_process: None }),
     ]);
+
     let earlier = session.count_undo();
     session.add_undo(&target, &Vec::from_iter(replicate.words.iter().map(String::as_str)));
     // Deleting many keys takes long. Both commands go out together, so that an interruption leaves the node in the cluster.
     server.patience = LONG_REPLY_TIMEOUT;
     session.has_changed = true;
     server.call_all(&[&reset.words, &meet.words]).await?;
+
     let knows_primary = |view: &ClusterView| {
         view.member(id)?.row_of(plan.terms).filter(|row| row.is_voting_primary()).map(drop)
     };

@@ -48,6 +48,7 @@ impl Migration {
         let mut address = listed.ok_or_else(|| {
             RepairError::refuse(format!("{} has no address for {}.", owner.target, target.target))
         })?;
+
         let uses_tls = owner.read_setting("tls-cluster").await?.as_deref() == Some("yes");
         if uses_tls != session.view.facts.uses_tls {
             address.port = read_port(&mut target, uses_tls).await?;
@@ -129,12 +130,14 @@ impl Migration {
         let port = self.address.port.to_string();
         let database = self.database.to_string();
         let timeout = self.timeout.as_millis().to_string();
+
         let mut words =
             Vec::from(["MIGRATE", &self.address.host, &port, "", &database, &timeout].map(str::as_bytes));
         words.extend(options.iter().map(|option| option.as_bytes()));
         words.extend(self.login.iter().map(Vec::as_slice));
         words.push(b"KEYS");
         words.extend(keys.iter().map(|(key, _)| &key[..]));
+
         self.owner.call(&words).await?;
         self.owner.patience = usual;
         Ok(())

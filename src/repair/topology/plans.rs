@@ -54,6 +54,7 @@ pub(super) async fn agree<T: PartialEq>(
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<Option<Plan<T>>> {
     let Some(plan) = wait_for_plan(session, decide).await? else { return Ok(None) };
+
     let samples = plan
         .commands
         .iter()
@@ -61,10 +62,12 @@ pub(super) async fn agree<T: PartialEq>(
     for command in samples.take(PRINTED_COMMANDS) {
         session.connect(&command.target).await?.check_permission(&command.words).await?;
     }
+
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
     if !session.confirm(&plan.announce(limit)).await? {
         return Ok(Some(plan));
     }
+
     session.reach_cluster().await?;
     match wait_for_plan(session, decide).await? {
         Some(new) if new.terms != plan.terms => Err(RepairError::refuse(CHANGED)),
@@ -108,6 +111,7 @@ async fn wait_for_plan<T>(
             }
             Err(Stop::Wait(text) | Stop::Refuse(text)) => return Err(RepairError::refuse(text)),
         }
+
         sleep(PAUSE).await;
         session.reach_cluster().await?;
     }
@@ -153,6 +157,7 @@ pub(super) async fn carry_out<T: PartialEq>(
     let mut sent_at = None;
     let mut obstacles = 0;
     let mut errors = 0;
+
     loop {
         let mut reason = attempts.failure.to_owned();
         let mut obstacle = None;
@@ -176,10 +181,12 @@ pub(super) async fn carry_out<T: PartialEq>(
             Err(Stop::Wait(text)) => reason = text,
             Err(Stop::Refuse(text)) => obstacle = Some(text),
         }
+
         obstacles = if obstacle.is_some() { obstacles + 1 } else { 0 };
         if obstacles == CONFIRMATIONS || start.elapsed() >= attempts.limit {
             return Err(RepairError::Failed(obstacle.unwrap_or(reason)));
         }
+
         let left = attempts.limit.saturating_sub(start.elapsed()).as_secs_f64().ceil();
         progress.report(|| format!("Waiting for the result, up to {}.", format_seconds(left)));
         sleep(PAUSE).await;

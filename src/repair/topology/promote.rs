@@ -27,6 +27,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()
     if let Some(target) = primary.filter(|primary| primary.has_hold()).and_then(Member::replies_at) {
         session.record_hold(target, true);
     }
+
     let decide = async |session: &Session| Ok(announce(session, id, &request));
     let plan = agree(session, &decide).await?;
     let newcomer = match &plan {
@@ -37,6 +38,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()
             target.filter(|target| view.non_members.iter().any(|node| node.target == *target))
         }
     };
+
     if let Some(target) = newcomer {
         ask_and_release(session, &target, false).await?;
     }
@@ -46,6 +48,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()
         merge_keys(session, id, emptied.or(request.replaces)).await?;
         session.watch_as_announced(&find_address(session, id)?, Reliance::Keys).await?;
     }
+
     if let slots @ 1.. = session.view.coverage.count_uncovered() {
         session.print(format!(
             "The cluster still has {} without a working primary.",
@@ -77,6 +80,7 @@ fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promot
     {
         plan.commands.insert(0, NodeCommand::new(target, "CLUSTER SAVECONFIG"));
     }
+
     match &plan.terms.threat {
         None => require_votes(view, id, plan.terms.method)?,
         Some(Threat::Newcomer(address)) => {
@@ -108,6 +112,7 @@ async fn promote(
     let terms = &plan.terms;
     let target = find_address(session, id)?;
     let mut newcomer = None;
+
     session.watch_as_announced(&target, Reliance::Keys).await?;
     if terms.method == Method::Handover && session.view.member(terms.primary).is_some_and(Member::is_up) {
         // If it fails during a handover, the replica is elected without the last writes.
@@ -117,6 +122,7 @@ async fn promote(
     if session.view.member(id).is_some_and(Member::has_failed_to_save) {
         check_disk(session, &target).await?;
     }
+
     match &terms.threat {
         None => {}
         Some(Threat::Newcomer(address)) => newcomer = hold_newcomer(session, address).await,
@@ -126,6 +132,7 @@ async fn promote(
             }
         }
     }
+
     let decide = async |session: &Session| {
         Ok(promote::decide(&session.view, id, request).and_then(|mut new| {
             require_votes(&session.view, id, new.terms.method)?;
@@ -136,6 +143,7 @@ async fn promote(
             Ok(new)
         }))
     };
+
     let attempts = match terms.method {
         // Each request for a handover pauses the writes.
         Method::Handover => Attempts {
@@ -149,12 +157,14 @@ async fn promote(
             failure: "The replica was not elected. The logs of the other primaries have the reason, after \"Failover auth denied\".",
         },
     };
+
     session.set_failure_note(
         "failover",
         Some("A failover that was requested can still happen within five seconds.".to_owned()),
     );
     let result = carry_out(session, plan, attempts, &decide).await;
     session.set_failure_note("failover", None);
+
     if result.is_err() && terms.threat == Some(Threat::Emptied) {
         release_replica(session, id).await?;
     }
@@ -206,6 +216,7 @@ async fn merge_keys(session: &mut Session, id: NodeId, emptied: Option<NodeId>) 
     let Some(node) = view.member(id) else { return Ok(()) };
     let primary = view.primary_of(node).unwrap_or(node);
     let held = Vec::from_iter(view.followers(primary.id).filter(|replica| replica.has_hold()));
+
     if primary.has_hold() {
         let node = emptied.unwrap_or(held.first().unwrap_or(&primary).id);
         let rejoin = Rejoin {
@@ -219,6 +230,7 @@ async fn merge_keys(session: &mut Session, id: NodeId, emptied: Option<NodeId>) 
         session.conclude("").await?;
         rejoin::run(session, &rejoin).await?;
     }
+
     for target in held.into_iter().filter_map(Member::replies_at) {
         ask_and_release(session, target, false).await?;
     }

@@ -39,6 +39,7 @@ pub(super) async fn read_port(server: &mut Connection, uses_tls: bool) -> Result
             return Ok(port);
         }
     }
+
     let kind = if uses_tls { "with" } else { "without" };
     Err(RepairError::refuse(format!("{} has no port {kind} TLS, which tls-cluster demands.", server.target)))
 }
@@ -55,9 +56,11 @@ async fn find_ip(session: &Session, server: &mut Connection, own: &NodeRow) -> R
     let host = host.ok_or_else(|| {
         RepairError::refuse(format!("{} does not know its IP address. Name it as HOST:PORT.", server.target))
     })?;
+
     if host.parse::<IpAddr>().is_ok() {
         return Ok(host.to_owned());
     }
+
     // The server knows at which of the addresses of the name it was reached.
     let client = server.call_for_text(&["CLIENT", "INFO"]).await?;
     let local = client.split(' ').find_map(|field| field.strip_prefix("laddr=")?.parse::<Address>().ok());

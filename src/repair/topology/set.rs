@@ -20,12 +20,14 @@ pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
             "{name} is a password, and no password is an argument. Use redis-cli -x."
         )));
     }
+
     let named = wait_for_nodes(session, &arguments.nodes).await?;
     let decide = async |session: &Session| {
         let mut plan = match decide(&session.view, name, value, &named) {
             Ok(plan) => plan,
             stop => return Ok(stop),
         };
+
         let old = read_values(session, name, &plan.commands).await?;
         if old.keys().all(|old| old == value) {
             let mut sentences = vec![describe_values(name, &old)];
@@ -38,9 +40,11 @@ pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
         Ok(Ok(plan))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+
     watch_receivers(session, &plan.commands, Reliance::Process).await?;
     session.set_failure_note("set", Some("Some nodes may have the new value already.".to_owned()));
     send_to_each(session, &plan.commands).await?;
+
     let new = read_values(session, name, &plan.commands).await?;
     // A server shows a size in bytes, and a list in full. It shows a switch or a number as it was given.
     let is_plain = |text: &str| {

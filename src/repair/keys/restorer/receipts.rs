@@ -64,6 +64,7 @@ impl Receipts {
             }
         }
         session.check_watched().await?;
+
         // A poll reads the nodes at different moments, so during a reshard one can show half of a move.
         let find_obstacle = |routes: &Routes| {
             self.slots.iter().find_map(|slot| match routes.find(slot) {
@@ -73,10 +74,12 @@ impl Receipts {
         };
         let is_served = |view: &_| find_obstacle(&Routes::from_view(view)).is_none().then_some(());
         session.wait_for("the slots of the keys to be served", REPLICA_WAIT, is_served).await;
+
         let routes = Routes::from_view(&session.view);
         if let Some(reason) = find_obstacle(&routes) {
             return Err(RepairError::Failed(format!("The keys were sent, but can be lost: {reason}.")));
         }
+
         for (slot, sample) in &self.samples {
             if let Route::Owner(owner) = routes.find(*slot)
                 && *owner != sample.receiver

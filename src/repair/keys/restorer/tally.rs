@@ -34,6 +34,7 @@ impl Tally {
         let mut postponed = Vec::new();
         let mut obstacle = None;
         let mut failure = None;
+
         for (indices, result) in results {
             let outcomes = match result {
                 Ok(outcomes) => outcomes,
@@ -45,6 +46,7 @@ impl Tally {
                     continue;
                 }
             };
+
             for (index, outcome) in indices.into_iter().zip(outcomes) {
                 match outcome {
                     Outcome::Restored => self.restored += 1,
@@ -65,6 +67,7 @@ impl Tally {
                 }
             }
         }
+
         *keys = postponed;
         failure.map_or(Ok(obstacle), Err)
     }
@@ -113,6 +116,7 @@ impl fmt::Display for Tally {
                 format_count_with(self.libraries, "function library", "function libraries")
             )?;
         }
+
         f.write_str(".")?;
         if self.existing > 0 {
             f.write_str(" The saved values of the unchanged keys may differ from those in the cluster.")?;
