@@ -73,12 +73,14 @@ impl SyncSettings {
         if !self.is_hold() {
             return self;
         }
+
         let digits = self.delay.checked_sub(HOLD_BASE).filter(|digits| *digits < 2_000_000);
         let old = digits.map(|digits| Self {
             is_diskless: digits >= 1_000_000,
             delay: digits % 10_000,
             max_replicas: Some(digits / 10_000 % 100),
         });
+
         let peers = view.members.iter().filter_map(Self::from_member).filter(|peer| !peer.is_hold());
         let usual = peers.sorted().dedup_with_count().max().map(|(_, settings)| settings);
         let old = old.filter(|old| !old.is_hold()).or(usual).unwrap_or(Self::DEFAULT);
@@ -97,6 +99,7 @@ impl SyncSettings {
         if wanted.is_diskless != self.is_diskless {
             pairs.push([DISKLESS, if wanted.is_diskless { "yes" } else { "no" }].map(str::to_owned));
         }
+
         let groups = pairs.chunks(if self.max_replicas.is_some() { pairs.len() } else { 1 });
         groups
             .map(|pairs| [&["CONFIG".to_owned(), "SET".to_owned()], pairs.as_flattened()].concat())

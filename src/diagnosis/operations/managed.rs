@@ -14,6 +14,7 @@ pub fn check_command(facts: &ServiceFacts, command: &str) -> Result<(), Refusal>
     if !is_refused {
         return Ok(());
     }
+
     let instruction = match command {
         "CONFIG SET" => facts.service.change_setting,
         "CLUSTER FAILOVER" => facts.service.start_failover,

@@ -56,6 +56,7 @@ fn has_name(view: &ClusterView, member: &Member, name: &str) -> bool {
     {
         return true;
     }
+
     let connected = match &member.target {
         Some(Target::Tcp(address)) => Some(address.clone()),
         _ => None,

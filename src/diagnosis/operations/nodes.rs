@@ -49,6 +49,7 @@ pub fn find_node<'a>(view: &'a ClusterView, name: &str) -> Result<&'a Member, Re
     {
         return Ok(member);
     }
+
     let plain_name = target.map_or_else(|| strip_scheme(name).to_owned(), |target| target.to_string());
     let names = NodeNames { nodes: vec![plain_name], zones: Vec::new() };
     let mut found = view.members_at(&select_nodes(view, &names).members);
@@ -56,6 +57,7 @@ pub fn find_node<'a>(view: &'a ClusterView, name: &str) -> Result<&'a Member, Re
         let prefix = name.to_ascii_lowercase();
         found.extend(view.members.iter().filter(|member| member.id.digits().starts_with(prefix.as_bytes())));
     }
+
     match found[..] {
         [member] => Ok(member),
         [] => Err(Refusal::UnknownNode(name.to_owned())),

@@ -22,6 +22,7 @@ pub fn list_possible_holders(view: &ClusterView, node: &Member) -> BTreeSet<Targ
     };
     let shard = view.members.iter().filter(is_in_shard).filter(|member| member.is_up());
     let mut targets = BTreeSet::from_iter(shard.filter_map(Member::replies_at).cloned());
+
     targets.extend(
         node.called_address()
             .map(Target::Tcp)

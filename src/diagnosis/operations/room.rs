@@ -54,6 +54,7 @@ impl Overflow {
                 "{full} It would refuse the writes of clients, so raise its maxmemory."
             ));
         }
+
         let text =
             format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)));
         let has_evicted = info.unsigned("evicted_keys").is_some_and(|keys| keys > 0);

@@ -51,6 +51,7 @@ impl Routes {
         for owner in view.owners() {
             let route = find_serving_target(owner).map_or_else(Route::Blocked, Route::Owner);
             this.add(owner.slots.iter(), route);
+
             let open_slots = owner.cluster_nodes().into_iter().flat_map(|reply| &reply.open_slots);
             for open in open_slots
                 .filter(|open| open.direction == SlotDirection::Migrating && owner.slots.contains(open.slot))
@@ -59,6 +60,7 @@ impl Routes {
                 this.add([open.slot], route.unwrap_or_else(Route::Blocked));
             }
         }
+
         // The keys would be lost if they went to the primary that loses the slot.
         this.add(
             view.coverage.conflicting.iter(),

@@ -64,6 +64,7 @@ impl ServerState {
         {
             return Some("has restarted".to_owned());
         }
+
         if matches!(reliance, Reliance::Role | Reliance::RoleAndKeys) {
             let is_primary = self.info.text("role") == Some("master");
             if differs("role") {
@@ -74,6 +75,7 @@ impl ServerState {
                 return Some("has begun to copy another server".to_owned());
             }
         }
+
         if reliance != Reliance::Process && before.flushes.is_some() && self.flushes > before.flushes {
             return Some("was flushed".to_owned());
         }

@@ -147,12 +147,14 @@ mod tests {
             "wait a:1 --old-process 0f",
         ]
         .map(|line| format!("repair {line}"));
+
         for line in &lines {
             assert_eq!(
                 Repair::from_command_line(line).map(|call| call.to_command_line()).as_ref(),
                 Some(line)
             );
         }
+
         for operation in Repair::augment_args(Command::new("repair")).get_subcommands() {
             let own =
                 lines.iter().filter(|line| line.starts_with(&format!("repair {} ", operation.get_name())));

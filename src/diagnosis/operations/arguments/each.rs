@@ -18,6 +18,7 @@ impl Repair {
         if !self.each {
             return Ok(vec![self.clone()]);
         }
+
         let arguments = self.operation.list_varying();
         let lists = arguments.iter().map(|argument| argument.split(SEPARATOR).collect_vec()).collect_vec();
         let Some(count) = lists.iter().map(Vec::len).max() else {
@@ -26,6 +27,7 @@ impl Repair {
         if count > MAX_CALLS {
             return Err(format!("--each has {count} nodes, and takes at most {MAX_CALLS}."));
         }
+
         for list in &lists {
             list.iter().try_for_each(|value| parse_source(value).map(drop))?;
             if list.iter().any(|value| ["", "-"].contains(value)) {
@@ -38,6 +40,7 @@ impl Repair {
                 ));
             }
         }
+
         let mut calls = Vec::new();
         for index in 0..count {
             let call = self.with_varying(lists.iter().map(|list| list[index % list.len()].to_owned()));
@@ -45,6 +48,7 @@ impl Repair {
                 calls.push(call);
             }
         }
+
         // A node whose shard is not known rejoins at each possible primary, and only one of these calls saves it.
         let files =
             calls.iter().filter_map(|call| Some((call.operation.find_written_file()?, call.name_subject())));

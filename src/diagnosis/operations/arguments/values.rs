@@ -16,6 +16,7 @@ pub(super) fn parse_node(text: &str) -> Result<String, String> {
     if !is_list && let Some(address) = Address::from_node_table(text) {
         return Ok(address.to_string());
     }
+
     let is_socket = text.starts_with("unix:///") || text.starts_with('/');
     if text.contains(['@', '?', '=', ' ']) && !is_socket {
         return Err(WITHOUT_LOGIN.to_owned());

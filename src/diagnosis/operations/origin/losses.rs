@@ -91,9 +91,11 @@ impl Origin {
         if self.was_linked || self.is_in_history_of(info) || peers.any(|peer| self.is_in_history_of(peer)) {
             return false;
         }
+
         if info.text("role") != Some("master") {
             return info.text("master_link_down_since_seconds") != Some("-1");
         }
+
         // It may have been promoted again after its full sync.
         let mut counters = view.members.iter().filter_map(Counters::from_member);
         let Some(now) = counters.find(|now| info.text("run_id") == Some(&now.run_id)) else { return false };

@@ -52,6 +52,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
         )));
     }
     require_connected(view, heir)?;
+
     let missing = slots.difference(&heir.slots);
     let mut rivals = view.node_tables.iter().flat_map(|reported| &reported.table.rows);
     let is_contested = rivals.any(|row| row.id != heir.id && !row.slots.is_disjoint(&slots));
@@ -62,6 +63,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
             Err(_) => {}
         }
     }
+
     let mut cautions = Vec::new();
     if let Some(owner) = request.from.and_then(|id| view.member(id)) {
         require_abandoned(view, owner, request.is_gone)?;
@@ -97,6 +99,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
     if is_contested {
         commands.push(NodeCommand::new(target, "CLUSTER BUMPEPOCH"));
     }
+
     let summary = format!("{heir} gets {} ({slots}).", format_count(slots.len(), "slot"));
     Ok(Plan { cautions, ..Plan::new(summary, commands, heir.id) })
 }
@@ -117,6 +120,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
     let mut wanted = request.slots.clone();
     let mut serving = Vec::new();
     let from = request.from.map(|id| find_member(view, id)).transpose()?;
+
     for owner in view.owners().filter(|it| Some(it.id) != request.to && !it.slots.is_disjoint(&request.slots))
     {
         let taken = owner.slots.intersection(&request.slots);
@@ -135,6 +139,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
             )));
         }
     }
+
     if wanted.is_empty() {
         for owner in &serving {
             require_agreement(view, owner, &owner.slots.intersection(&request.slots))?;
@@ -165,6 +170,7 @@ fn choose_heir(
     {
         return Ok(heir.id);
     }
+
     let mut showing = Vec::new();
     let mut hiding = Vec::new();
     for member in view.members.iter().filter(|member| Some(member.id) != request.from) {
@@ -174,12 +180,14 @@ fn choose_heir(
             _ => {}
         }
     }
+
     // The slots of hidden keys are not known. They count against a node only if that node has no keys itself.
     let has_keys = |id| showing.iter().chain(&hiding).any(|member| member.id == id);
     if !has_begun && !request.to.is_some_and(has_keys) {
         require_no_stray_replica(view)?;
         showing.append(&mut hiding);
     }
+
     // A slot in which several nodes have keys can go to only one of them.
     let shared = request.to.and_then(|id| census.get(&id)).map(|places| &places.slots);
     let has_only_shared = |member: &Member| {
@@ -187,6 +195,7 @@ fn choose_heir(
         !own.is_empty() && shared.is_some_and(|shared| own.difference(shared).is_empty())
     };
     showing.retain(|member| Some(member.id) != request.to && !has_only_shared(member));
+
     let refusal = match (request.to, &showing[..]) {
         (Some(id), []) => return Ok(id),
         (None, [only]) => return Ok(only.id),

@@ -79,6 +79,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     if owner == target {
         return Err(Stop::Refuse("The owner and the target are the same node.".to_owned()));
     }
+
     let target = find_primary(view, target)?;
     let owner = match view.member(owner) {
         // A primary that has given away its last slot follows the target.
@@ -87,6 +88,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         }
         _ => find_primary(view, owner)?,
     };
+
     let is_for_target = |peer| find_receiver(view, peer).is_some_and(|it| it.shard == target.shard);
     let leaving =
         list_marks(owner).filter(|it| it.direction == SlotDirection::Migrating && is_for_target(it.peer));
@@ -94,6 +96,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     let open = SlotSet::from_slots(leaving.chain(arriving).map(|mark| mark.slot));
     let arrived = open.intersection(&target.slots);
     let moving = open.intersection(&owner.slots).difference(&arrived);
+
     if moving.is_empty() && arrived.is_empty() {
         if list_marks(owner).any(|mark| mark.peer == target.id)
             || list_marks(target).any(|mark| mark.peer == owner.id)
@@ -105,12 +108,14 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         require_agreement(view, target, &target.slots)?;
         return Err(Stop::Done(format!("No slot is open between {owner} and {target}.")));
     }
+
     let mut commands = clear_third_nodes(view, [owner.id, target.id], &moving)?;
     if let Some(node) =
         [owner, target].into_iter().find(|node| !is_serving(node) && !lacks_only_hidden_owners(view, node))
     {
         return Err(Stop::Wait(format!("{node} reports that the cluster is down, so no key can move.")));
     }
+
     // With the id of the target, this command would make the owner delete its keys.
     for node in [target, owner] {
         for (slot, hidden) in find_hidden_owners(view, node) {
@@ -128,6 +133,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         commands.extend(write_setslot(target, slot, &format!("IMPORTING {}", owner.id)));
         commands.extend(write_setslot(owner, slot, &format!("MIGRATING {}", target.id)));
     }
+
     let open = moving.union(&arrived);
     let summary = format!("{target} gets {} ({open}) from {owner}.", format_count(open.len(), "slot"));
     let mut plan = Plan::new(summary, commands, moving);
@@ -177,6 +183,7 @@ pub fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<String> {
 /// Decides how to remove the marks of an owner that keeps its slots, and the marks that other nodes have for its slots.
 pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decision {
     let owner = find_primary(view, owner)?;
+
     let mut commands = Vec::new();
     let mut cautions = Vec::new();
     let mut open = SlotSet::new();
@@ -188,6 +195,7 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
                 replicas.push(node);
                 break;
             }
+
             open.insert(mark.slot);
             commands.extend(write_setslot(node, mark.slot, "STABLE"));
             let peer = view.member(mark.peer).filter(|peer| peer.is_primary() && !peer.is_up());
@@ -204,6 +212,7 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
             }
         }
     }
+
     for node in view.primaries() {
         let foreign = open.difference(&node.slots);
         let is_importing = list_marks(node).any(|mark| foreign.contains(mark.slot));
@@ -212,6 +221,7 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
             continue;
         }
         let Some(places) = census.get(&node.id) else { continue };
+
         if !is_named && has_orphans_from_file(node) {
             cautions.push(format!(
                 "{node} keeps the keys of its file in these slots, where no client finds them."

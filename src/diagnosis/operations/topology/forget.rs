@@ -28,6 +28,7 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
     } else {
         on.iter().map(|id| Ok(find_replying(view, *id)?.0)).collect::<Result<_, Stop>>()?
     };
+
     let mut commands = Vec::new();
     for node in &forgotten {
         for viewer in viewers.iter().filter(|viewer| viewer.row_of(node.id).is_some()) {
@@ -40,6 +41,7 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
                 .extend(viewer.replies_at().map(|at| NodeCommand::new(at, "CLUSTER FORGET").with(node.id)));
         }
     }
+
     let mut risks = Vec::new();
     for owner in forgotten.iter().filter(|node| node.owns_slots()) {
         let slots = format_count(owner.slots.len(), "slot");
@@ -50,6 +52,7 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
             cautions.push(text);
         }
     }
+
     let viewers = format_count(viewers.len(), "node");
     if commands.is_empty() {
         return Err(Stop::Done(format!("The entry is gone from the tables of {viewers}.")));
@@ -83,6 +86,7 @@ fn require_unused(view: &ClusterView, node: &Member) -> Result<(), Stop> {
             format_count(node.slots.len(), "slot")
         )));
     }
+
     require_gone(view, node, true, "")?;
     match view.followers(node.id).find(|replica| replica.is_up()) {
         // Just after a failover, the other replicas have not switched yet.

@@ -19,6 +19,7 @@ pub fn decide(
     if wanted.is_empty() {
         return Err(Stop::Refuse("The source has no function libraries.".to_owned()));
     }
+
     let mut commands = Vec::new();
     let mut cautions = Vec::new();
     for (id, present) in nodes {
@@ -31,6 +32,7 @@ pub fn decide(
                 "{node} is a replica, and gets its libraries from its primary."
             )));
         }
+
         let differing =
             present.iter().filter(|(name, code)| wanted.get(*name).is_some_and(|new| new != *code));
         match list_nodes(differing.map(|(name, _)| name)) {
@@ -42,9 +44,11 @@ pub fn decide(
                 )));
             }
         }
+
         // Without REPLACE, a library with the same code would be an error, too.
         commands.push(NodeCommand::new(target, "FUNCTION RESTORE PAYLOAD REPLACE"));
     }
+
     let names = list_nodes(wanted.keys());
     if commands.is_empty() {
         return Err(Stop::Done(format!("Each of the nodes has the libraries {names}.")));

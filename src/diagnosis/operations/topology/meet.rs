@@ -72,6 +72,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
     let mut commands = Vec::new();
     let mut unmet = Vec::new();
     let mut waiting = Vec::new();
+
     for node in nodes.iter().filter(|node| node.id != guide.id) {
         require_same_cluster(view, guide, node, nodes)?;
         if !guide.reaches(node) || !guide.lists_address_of(node) || node.row_of(guide.id).is_none() {
@@ -95,6 +96,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             commands.extend(meets);
         }
     }
+
     let find_named = |member: &Member| nodes.iter().chain([guide]).find(|node| node.id == member.id);
     let mut undecided = None;
     for replica in view.members.iter().filter(|member| member.link().is_some_and(|link| !link.up)) {
@@ -104,6 +106,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
         if find_named(replica).is_some_and(|server| server.has_changed_since(replica, primary.id)) {
             undecided = Some(replica);
         }
+
         let is_behind = calls_old_address(view, replica, primary);
         let is_joined = !unmet.is_empty() && find_named(replica).or(find_named(primary)).is_some();
         if (is_behind || is_joined) && find_key_shortage(primary, replica).is_some() && !primary.has_hold() {
@@ -115,12 +118,14 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             commands.push(NodeCommand::new(target, "CLUSTER REPLICATE").with(primary.id));
         }
     }
+
     if commands.is_empty() {
         return Err(match undecided {
             Some(replica) => Stop::Wait(format!("{replica} has just found its primary.")),
             None => Stop::Done(format!("{guide} and {} reach each other.", list_nodes(nodes))),
         });
     }
+
     let summary = match unmet.into_iter().chain(waiting).collect::<Vec<_>>() {
         unmet if unmet.is_empty() => "Replicas call the new address of their primary.".to_owned(),
         unmet => format!(
@@ -128,6 +133,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             list_nodes(unmet)
         ),
     };
+
     let mut plan = Plan::new(summary, commands, ());
     for (loser, winner) in view.owners().filter_map(|node| Some((node, find_winner(view, node)?))) {
         let keys = loser.keys().map_or("keys".to_owned(), format_keys);
@@ -155,6 +161,7 @@ pub fn decide_as_replicas(
     if primary.row_of(primary.id).is_none_or(|row| row.primary.is_some()) {
         return Err(Stop::Refuse(format!("{primary} is no primary.")));
     }
+
     let mut commands = Vec::new();
     for node in nodes {
         match node.row_of(node.id) {
@@ -168,6 +175,7 @@ pub fn decide_as_replicas(
         }
         commands.push(NodeCommand::new(&node.target, "CLUSTER REPLICATE").with(primary.id));
     }
+
     let summary = format!("CLUSTER REPLICATE makes {} copy {primary}.", list_nodes(nodes));
     match decide(view, primary, nodes) {
         Ok(plan) => Ok(Plan { summary: format!("{} {summary}", plan.summary), ..plan }),
@@ -188,6 +196,7 @@ fn require_same_cluster(
 ) -> Result<(), Stop> {
     // A guide that is alone joins the cluster of the first node that has one.
     let cluster = nodes.iter().find(|it| guide.rows.len() == 1 && it.rows.len() > 1).unwrap_or(guide);
+
     // Nodes that have forgotten each other are still one cluster if each part has the slots that the other one lacks.
     let own_slots = SlotSet::union_of(node.rows.iter().map(|row| &row.slots));
     let other_slots = SlotSet::union_of(cluster.rows.iter().map(|row| &row.slots));
@@ -201,6 +210,7 @@ fn require_same_cluster(
             "{node} belongs to another cluster than {cluster}. Meeting it would merge the two."
         )));
     }
+
     if guide.row_of(node.id).is_some() {
         return Ok(());
     }

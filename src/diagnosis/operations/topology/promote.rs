@@ -108,6 +108,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
             _ => Err(examine_primary(view, node, request)),
         };
     }
+
     let primary = find_replaced(view, node, request)?;
     let (method, threat) = choose_method(view, node, primary, request)?;
     require_keys(node, method, request)?;
@@ -127,6 +128,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
         Method::Force => ("CLUSTER FAILOVER FORCE", "by an election"),
         Method::Takeover => ("CLUSTER FAILOVER TAKEOVER", "without an election"),
     };
+
     // After a restart at a new address, it would send new clients to the old one.
     if method == Method::Handover
         && let Some((peer, address, bus_port)) = find_correcting_meeting(view, node)
@@ -137,6 +139,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
         );
     }
     commands.push(NodeCommand::new(target, line));
+
     let keys = format_count(node.count_shard_keys().unwrap_or(0), "key");
     let effect = match method {
         Method::Handover => " Writes wait for about a second.",
@@ -223,6 +226,7 @@ fn find_replaced<'a>(view: &'a ClusterView, node: &'a Member, request: &Request)
             "{node} has not learned yet that {successor} has slots of {primary}."
         )));
     }
+
     let Some(named) = request.replaces.filter(|id| *id != primary.id) else { return Ok(primary) };
     let named = find_member(view, named)?;
     if named.owns_slots() || !primary.owns_slots() {
@@ -259,6 +263,7 @@ fn choose_method(
         let refusal = format!("{primary} owns no slots, so {node} gets no votes. Add --without-election.");
         return if request.skips_election { Ok((forced, None)) } else { Err(Stop::Refuse(refusal)) };
     }
+
     match find_liveness(view, primary) {
         Liveness::Busy if request.is_blocked => Ok((forced, None)),
         Liveness::Replying if node.primary != Some(primary.id) => Err(Stop::Refuse(format!(
@@ -299,6 +304,7 @@ fn require_handover(node: &Member, primary: &Member, request: &Request) -> Resul
         format_count(primary.keys().unwrap_or(0), "key"),
         node.keys().unwrap_or(0)
     );
+
     let refusal = if request.is_emptied {
         format!(
             "The primary is not emptied: {counts}. If a hold is set, `repair rejoin {node} --no-restore` saves the keys and ends it."

@@ -25,6 +25,7 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     if is_acknowledging(view, node) {
         return Err(Stop::Done(format!("{node} is in sync with {primary}, and acknowledges its writes.")));
     }
+
     require_connected(view, primary)?;
     if !primary.owns_slots() || !is_serving(primary) {
         return Err(Stop::Refuse(format!("{primary} serves no slots now, so its replica keeps its keys.")));
@@ -32,6 +33,7 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     if primary.has_hold() {
         return Err(Stop::Refuse(format!("{primary} holds back full syncs, so {node} would stay empty.")));
     }
+
     let own = node.keys().unwrap_or(0);
     let left = primary.keys().unwrap_or(0);
     let summary = format!("{node} is reset, and copies {primary} again.");

@@ -27,9 +27,11 @@ pub fn decide(view: &ClusterView, name: &str, value: &str, named: &[NodeId]) -> 
             cautions.push(format!("These nodes do not reply, and keep their value: {}.", list_nodes(silent)));
         }
     }
+
     if name == FULL_COVERAGE && value.eq_ignore_ascii_case("yes") {
         require_full_coverage(view)?;
     }
+
     let mut commands = Vec::new();
     let mut harmed_owners = Vec::new();
     let mut harmed_others = Vec::new();
@@ -44,12 +46,14 @@ pub fn decide(view: &ClusterView, name: &str, value: &str, named: &[NodeId]) -> 
                 "{node} holds back full syncs, which may protect keys. Run `repair release {node}` first."
             )));
         }
+
         if let Some(harm) = find_harm(view, node, name, value) {
             let harmed = if node.owns_slots() { &mut harmed_owners } else { &mut harmed_others };
             harmed.push((node, harm));
         }
         commands.extend(target.map(|target| NodeCommand::new(target, "CONFIG SET").with(name).with(value)));
     }
+
     let summary = format!("{name} becomes \"{value}\" on {}.", format_count(commands.len(), "node"));
     cautions.extend(describe_harm(name, value, &harmed_others));
     Ok(Plan {

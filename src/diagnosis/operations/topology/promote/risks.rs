@@ -26,6 +26,7 @@ pub(super) fn judge_handover(
         Some(HandoverObstacle::NotReady(text) | HandoverObstacle::Harmful(text)) => plan.risks.push(text),
         None => {}
     }
+
     // The new primary would not hold back the sync.
     if primary.has_hold()
         && !node.has_hold()
@@ -50,6 +51,7 @@ pub(super) fn judge_replacement(
         _ => format!("Writes that only {primary} has are lost: it deletes its keys when it rejoins. {}", describe_copy(node)),
     });
     plan.cautions.extend(list_weaknesses(view, node).into_iter().map(|weakness| weakness.text));
+
     // While both receive writes, their offsets differ by chance.
     if primary.is_up() && primary.is_primary() && node.is_link_up() {
         return Ok(());
@@ -73,6 +75,7 @@ fn compare_with(
     if other.count_shard_keys().is_none_or(|keys| keys == 0) {
         return Ok(());
     }
+
     let behind = format!("{node} is behind the replica {other}, which would delete its later writes.");
     match compare_copies(other, node) {
         _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
