@@ -52,15 +52,14 @@ impl SharedRun {
     pub(crate) fn new(access: Access) -> Arc<Self> {
         let cluster =
             SharedCluster { access, view: Arc::default(), polled_at: None, logins: 0, is_last_login: false };
-        let (announcements, has_agreed, settings, is_interrupted) = Default::default();
         let transfers = Arc::new(Semaphore::new(MAX_TRANSFERS));
         Arc::new(Self {
             cluster: Mutex::new(cluster),
-            announcements,
-            has_agreed,
-            settings,
+            announcements: Default::default(),
+            has_agreed: Default::default(),
+            settings: Default::default(),
             transfers,
-            is_interrupted,
+            is_interrupted: Default::default(),
         })
     }
 
