@@ -86,7 +86,12 @@ impl fmt::Display for Announcement {
         for (nodes, command) in &self.commands {
             write!(f, "\n  {}> {command}", join_first(nodes, 6))?;
         }
-        self.notes.iter().try_for_each(|note| write!(f, "\nNote: {note}"))?;
-        self.risks.iter().chain(&self.cautions).try_for_each(|caution| write!(f, "\nCaution: {caution}"))
+        for note in &self.notes {
+            write!(f, "\nNote: {note}")?;
+        }
+        for caution in self.risks.iter().chain(&self.cautions) {
+            write!(f, "\nCaution: {caution}")?;
+        }
+        Ok(())
     }
 }

@@ -29,7 +29,9 @@ impl Repair {
         }
 
         for list in &lists {
-            list.iter().try_for_each(|value| parse_source(value).map(drop))?;
+            for value in list {
+                parse_source(value)?;
+            }
             if list.iter().any(|value| ["", "-"].contains(value)) {
                 return Err("With --each, no value may be empty or -.".to_owned());
             }

@@ -15,7 +15,10 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
     let forgotten = Vec::from_iter(ids.iter().filter_map(|id| view.member(*id)));
     let mut cautions = Vec::new();
     let viewers: Vec<&Member> = if on.is_empty() {
-        forgotten.iter().try_for_each(|node| require_unused(view, node))?;
+        for node in &forgotten {
+            require_unused(view, node)?;
+        }
+
         let others = view.members.iter().filter(|member| !ids.contains(&member.id));
         let (replying, silent): (Vec<_>, Vec<_>) = others.partition(|member| member.is_up());
         if !silent.is_empty() {
