@@ -79,6 +79,7 @@ impl Connection {
             consent,
             database: 0,
         };
+
         let mut refusal = None;
         for login in connector.list_login_commands().await.map_err(to_error)? {
             this.write(&login.get_packed_command()).await?;
@@ -87,6 +88,7 @@ impl Connection {
                 Err(reason) => refusal = refusal.or(Some(reason)),
             }
         }
+
         match (this.call(&["PING"]).await, refusal) {
             (Err(RepairError::Login { .. } | RepairError::Denied { .. }), Some(reason)) => {
                 Err(to_error(reason))
@@ -141,12 +143,16 @@ impl Connection {
         commands: &[impl AsRef<[W]>],
     ) -> Result<Vec<Reply>> {
         let mut pipeline = Pipeline::default();
-        commands.iter().for_each(|words| pipeline.push(words.as_ref()));
+        for words in commands {
+            pipeline.push(words.as_ref());
+        }
         self.send(&pipeline).await?;
+
         let mut replies = Vec::with_capacity(commands.len());
         for _ in commands {
             replies.push(self.read().await?);
         }
+
         let checked = commands.iter().zip(replies).map(|(words, reply)| match reply {
             Reply::Error { .. } => self.check(&name_command(words.as_ref()), reply),
             reply => Ok(reply),
@@ -254,6 +260,7 @@ impl Connection {
             let decoded = decoder.decode(&mut rest);
             let used = self.stream.buffer().len() - rest.len();
             self.stream.consume(used);
+
             match decoded {
                 Ok(Some(reply)) => return Ok(reply),
                 Ok(None) => {}
@@ -268,11 +275,13 @@ impl Connection {
                     )));
                 }
             }
+
             let arrived =
                 timeout(self.patience, async { self.stream.fill_buf().await.map(<[u8]>::len) }).await;
-            if arrived.map_err(|_| self.time_out("waiting for a reply"))?.map_err(|error| self.lose(error))?
-                == 0
-            {
+            let bytes = arrived
+                .map_err(|_| self.time_out("waiting for a reply"))?
+                .map_err(|error| self.lose(error))?;
+            if bytes == 0 {
                 return Err(self.lose("the server has closed the connection"));
             }
         }
@@ -281,7 +290,8 @@ impl Connection {
     /// Turns an error reply to this command into an error.
     pub(super) fn check(&self, command: &str, reply: Reply) -> Result<Reply> {
         let Reply::Error { code, text } = reply else { return Ok(reply) };
-        let (node, command) = (self.target.clone(), command.to_owned());
+        let node = self.target.clone();
+        let command = command.to_owned();
         // A server repeats the arguments of an unknown command, and those of MIGRATE have a password.
         let text = text.split(", with args beginning with").next().unwrap_or_default().to_owned();
         Err(match &*code {

@@ -13,13 +13,13 @@ use rce_cluster::model::plural::format_count;
 use rce_diagnosis::operations::arguments::CutAof;
 use rce_diagnosis::operations::decision::Announcement;
 
-/// The line that stands where a file was cut, so that a second run cuts no more. Servers skip such annotations.
+/// The line that marks where a file was cut, so that a second run cuts nothing more. Servers skip such annotations.
 const MARK: &[u8] = b"#cut by redis-cluster-exporter\r\n";
 
 /// What a file of commands contains.
 #[derive(Default)]
 struct Contents {
-    /// Where each flush command begins, or the transaction that has it.
+    /// The offset of each flush command. For a flush within a transaction, it is the offset of `MULTI`.
     flushes: Vec<u64>,
     has_mark: bool,
     size: u64,
@@ -29,7 +29,9 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     let name = arguments.file.display();
     let paths = list_files(&arguments.file)
         .map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
-    let (mut flushes, mut sizes) = (Vec::new(), Vec::new());
+
+    let mut flushes = Vec::new();
+    let mut sizes = Vec::new();
     for (index, path) in paths.iter().enumerate() {
         let contents = read_contents(path, terminal).await;
         let contents =
@@ -38,9 +40,11 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
             terminal.print(&format!("{name} was cut already. To cut at another place, make a new copy."));
             return Ok(());
         }
+
         flushes.extend(contents.flushes.into_iter().map(|offset| (index, offset)));
         sizes.push(contents.size);
     }
+
     let Some(&(first, offset)) = flushes.iter().rev().nth(arguments.flushes as usize - 1) else {
         return Err(RepairError::refuse(format!(
             "{name} has {}, not {}. If the server has rewritten its AOF since the flush, this file lacks the keys.",
@@ -49,6 +53,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
         )));
     };
     check_is_copy(&paths, &sizes)?;
+
     let bytes = format_bytes(sizes[first..].iter().sum::<u64>() - offset);
     let announcement = Announcement::new(format!(
         "Cut the last {bytes} off {name}, from byte {offset} of {}.",
@@ -58,6 +63,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     .caution(format!("The {bytes} also have all writes after the flush."));
     terminal.print(&announcement.to_string());
     terminal.ask("Go on?").await?;
+
     check_is_copy(&paths, &sizes)?;
     for (index, path) in paths.iter().enumerate().skip(first) {
         let result = cut_file(path, if index == first { offset } else { 0 });
@@ -65,28 +71,21 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
             RepairError::Failed(format!("Cannot cut {}: {error}. Make a new copy.", path.display()))
         })?;
     }
+
     terminal.print("Cut. The removed part is in a file that ends in .cut-off. Now start a standalone server with the copy and `appendonly yes`.");
     Ok(())
 }
 
-/// The files of commands in their order: the file itself, or those of a manifest. A directory may also be the data directory.
+/// Lists the command files of an AOF in their order. `path` is one such file, a manifest, the AOF directory or the data directory.
 fn list_files(path: &Path) -> io::Result<Vec<PathBuf>> {
-    let is_manifest = |path: &Path| path.extension().is_some_and(|ending| ending == "manifest");
     let manifest = if path.is_dir() {
-        let directory =
-            Some(path.join("appendonlydir")).filter(|inner| inner.is_dir()).unwrap_or(path.to_owned());
-        let mut found = Vec::from_iter(
-            fs::read_dir(directory)?.flatten().map(|entry| entry.path()).filter(|it| is_manifest(it)),
-        );
-        found
-            .pop()
-            .filter(|_| found.is_empty())
-            .ok_or_else(|| io::Error::other("wanted a directory with one manifest"))?
+        find_manifest(path)?
     } else if is_manifest(path) {
         path.to_owned()
     } else {
         return Ok(vec![path.to_owned()]);
     };
+
     let mut files = Vec::new();
     for line in fs::read_to_string(&manifest)?.lines() {
         let Some((name, rest)) = line.strip_prefix("file ").and_then(|rest| rest.rsplit_once(" seq ")) else {
@@ -98,6 +97,23 @@ fn list_files(path: &Path) -> io::Result<Vec<PathBuf>> {
         }
     }
     Ok(files)
+}
+
+/// Finds the only manifest in an AOF directory, or in the `appendonlydir` of a data directory.
+fn find_manifest(directory: &Path) -> io::Result<PathBuf> {
+    let inner = directory.join("appendonlydir");
+    let directory = if inner.is_dir() { inner.as_path() } else { directory };
+
+    let paths = fs::read_dir(directory)?.flatten().map(|entry| entry.path());
+    let manifests = Vec::from_iter(paths.filter(|path| is_manifest(path)));
+    match &manifests[..] {
+        [only] => Ok(only.clone()),
+        _ => Err(io::Error::other("wanted a directory with one manifest")),
+    }
+}
+
+fn is_manifest(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending == "manifest")
 }
 
 fn is_rdb(path: &Path) -> io::Result<bool> {
@@ -113,12 +129,16 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
         )
         .into());
     }
-    let (mut input, mut progress) = (RespReader::new(File::open(path)?), Progress::new(terminal));
-    let (mut contents, mut transaction) = (Contents::default(), None);
+
+    let mut input = RespReader::new(File::open(path)?);
+    let mut progress = Progress::new(terminal);
+    let mut contents = Contents::default();
+    let mut transaction = None;
     loop {
         while let Some(line) = input.read_annotation().await? {
             contents.has_mark |= line == MARK;
         }
+
         let start = input.offset;
         let words = match input.read_command().await {
             Ok(Some(words)) => words,
@@ -142,6 +162,7 @@ fn check_is_copy(paths: &[PathBuf], sizes: &[u64]) -> Result<()> {
         let metadata = path
             .metadata()
             .map_err(|error| RepairError::Invalid(format!("Cannot read {}: {error}", path.display())))?;
+
         let is_same = |link: &Path| {
             link.metadata().is_ok_and(|other| (other.dev(), other.ino()) == (metadata.dev(), metadata.ino()))
         };
@@ -166,9 +187,11 @@ fn cut_file(path: &Path, offset: u64) -> io::Result<()> {
     let mut name = path.as_os_str().to_owned();
     name.push(".cut-off");
     let mut rest = File::options().write(true).create(true).truncate(true).mode(0o600).open(name)?;
+
     file.seek(SeekFrom::Start(offset))?;
     io::copy(&mut file, &mut rest)?;
     rest.sync_all()?;
+
     file.write_all_at(MARK, offset)?;
     file.set_len(offset + MARK.len() as u64)?;
     file.sync_all()

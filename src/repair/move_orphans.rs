@@ -31,27 +31,29 @@ struct Orphans {
     info: Info,
     table: ClusterNodes,
     foreign: ForeignKeys,
-    /// The slots that it imports although nothing migrates them, as after a run that was killed.
+    /// The slots that the node imports although no node migrates them, as after a run that was killed.
     abandoned: SlotSet,
-    /// The keys in both kinds of slots.
+    /// The number of keys in the foreign and the abandoned slots.
     keys: u64,
 }
 
 pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
-    // Just after a failover, it has not noticed yet that all slots are served, and gives out no key.
+    // Just after a failover, the node has not noticed yet that all slots are served, and refuses to read keys.
     let is_ready = |view: &ClusterView| {
         (view.coverage.count_uncovered() > 0 || view.member(id).is_some_and(is_serving)).then_some(())
     };
     if is_ready(&session.view).is_none() {
         session.wait_for("the node to serve again", session.gossip_wait(), is_ready).await;
     }
+
     let (mut orphans, origin) = loop {
         let mut orphans = find_orphans(session, id).await?;
         if orphans.keys == 0 {
             session.print(format!("{} has no orphaned keys.", orphans.server.target));
             return Ok(());
         }
+
         let origin = session.read_origin(&mut orphans.server, &orphans.info).await?;
         let backup = session.open_backup(&id.to_string(), &origin);
         if !session.confirm(&announce(session, &orphans, backup)).await? {
@@ -59,23 +61,28 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
         }
         session.reach_cluster().await?;
     };
+
     let node = orphans.server.target.clone();
     session.watch(&node, Reliance::Role).await?;
     let slots = import_foreign_slots(session, &mut orphans.server, &orphans.table, &orphans.foreign).await?;
     let slots = slots.union(&orphans.abandoned);
     session.add_marks(&node, &orphans.abandoned);
     check_owners(session, id, &slots)?;
+
     let mut scanner = KeyScanner::new(orphans.server, &orphans.info, session.terminal);
-    (scanner.importing, scanner.reads_only_importing) = (slots.clone(), true);
-    let (mut restorer, mut obstacle) = (Restorer::start(session).await?, None);
+    scanner.importing = slots.clone();
+    scanner.reads_only_importing = true;
+    let mut restorer = Restorer::start(session).await?;
+    let mut obstacle = None;
     while let Some(batch) = scanner.read_batch().await? {
         if !batch.keys.is_empty() {
-            let names = copy_batch(session, &mut restorer, &batch, (id, &origin), &mut obstacle).await?;
-            // If the node has got one of the slots meanwhile, its key is the only one.
+            let names = copy_batch(session, &mut restorer, &batch, id, &origin, &mut obstacle).await?;
+            // If the node has become the owner of a slot meanwhile, UNLINK would delete the only copy of a key.
             check_owners(session, id, &slots)?;
             call_for_keys(&mut scanner.server, &[&["UNLINK"]], &names, &slots).await?;
         }
     }
+
     if let left @ 1.. = count_keys_in(&mut scanner.server, &orphans.info, &slots).await? {
         let reason = obstacle.map(|error| format!("\n{error}")).unwrap_or_default();
         return Err(RepairError::Failed(format!(
@@ -83,6 +90,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
             format_keys(left)
         )));
     }
+
     session.undo().await?;
     let tally = restorer.finish(session).await?;
     let gone = tally.describe_rest(orphans.keys);
@@ -91,17 +99,17 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
 
 async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
     let mut server = session.connect_to(id).await?;
-    let (info, table) = (server.read_info().await?, server.read_table().await?);
+    let info = server.read_info().await?;
+    let table = server.read_table().await?;
     if info.text("role") != Some("master") {
         return Err(RepairError::refuse(format!(
             "{} is a replica. Run the command for its primary.",
             server.target
         )));
     }
-    let (foreign, abandoned) = (
-        count_foreign_keys(&mut server, &info, &table).await?,
-        find_abandoned_imports(&session.view, &table),
-    );
+
+    let foreign = count_foreign_keys(&mut server, &info, &table).await?;
+    let abandoned = find_abandoned_imports(&session.view, &table);
     let keys = foreign.keys + count_keys_in(&mut server, &info, &abandoned).await?;
     find_owners(&table, &foreign.slots).map_err(|slots| refuse_unowned(&server, &slots))?;
     check_owners(session, id, &foreign.slots)?;
@@ -109,7 +117,8 @@ async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
 }
 
 fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Announcement {
-    let (node, keys) = (&orphans.server.target, format_keys(orphans.keys));
+    let node = &orphans.server.target;
+    let keys = format_keys(orphans.keys);
     let announcement = Announcement::new(format!("Move {keys} from {node} to the owners of the slots."))
         .send(node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
     let announcement = restore::announce(announcement, &session.view, &format!("the {keys} of {node}")).send(
@@ -122,35 +131,43 @@ fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Ann
     })
 }
 
-/// Gives keys to their owners, and returns those that are safe to delete. `obstacle` is why the others have to stay.
+/// Copies keys to their owners, and returns the names of the keys that are safe to delete.
+///
+/// If an owner has a key already, the orphaned value is saved to a file. Once that fails, `obstacle` has the error, and such keys stay.
 async fn copy_batch<'a>(
     session: &mut Session,
     restorer: &mut Restorer,
     batch: &'a Batch,
-    (node, origin): (NodeId, &Origin),
+    node: NodeId,
+    origin: &Origin,
     obstacle: &mut Option<RepairError>,
 ) -> Result<Vec<&'a [u8]>> {
     session.back_up(batch.database, &batch.keys).await;
     let dropped = restorer.restore(session, batch).await?;
     restorer.tally.check()?;
+
     if !dropped.is_empty() && obstacle.is_none() {
-        *obstacle = session
-            .save_dropped(&node.to_string(), origin, batch.database, dropped.iter().copied())
-            .await
-            .err();
+        let saved =
+            session.save_dropped(&node.to_string(), origin, batch.database, dropped.iter().copied()).await;
+        *obstacle = saved.err();
     }
+
     restorer.require_copies(session).await?;
     if !session.has_backup() {
         session.check_watched().await?;
     }
-    let staying = BTreeSet::from_iter(dropped.iter().filter(|_| obstacle.is_some()).map(|key| &key.name));
+
+    let mut staying = BTreeSet::new();
+    if obstacle.is_some() {
+        staying.extend(dropped.iter().map(|key| &key.name));
+    }
     Ok(batch.keys.iter().filter(|key| !staying.contains(&key.name)).map(|key| &key.name[..]).collect())
 }
 
-/// Refuses slots that another primary than the node does not serve alone.
+/// Refuses unless each slot is served by a primary other than `node`, and is not migrating.
 fn check_owners(session: &Session, node: NodeId, slots: &SlotSet) -> Result<()> {
-    let (routes, own) =
-        (Routes::from_view(&session.view), session.view.member(node).and_then(|node| node.replies_at()));
+    let routes = Routes::from_view(&session.view);
+    let own = session.view.member(node).and_then(|node| node.replies_at());
     for slot in slots.iter() {
         let reason = match routes.find(slot) {
             Route::Owner(owner) if Some(owner) != own => continue,

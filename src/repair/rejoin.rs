@@ -50,6 +50,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
         wait_until_settled(session, id).await?;
         wait_for_loading_nodes(session, id).await?;
     }
+
     let held = find_holders(session, arguments).await?;
     let mut nodes = BTreeSet::from_iter(node);
     let unprotected = node.and_then(|id| describe_missed_hold(&session.view, id, &held));
@@ -60,6 +61,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     } else {
         nodes.extend(rescue(session, arguments, &held, node).await?);
     }
+
     if let Some(text) = unprotected {
         session.set_way_forward([]);
         return Err(RepairError::Failed(text));
@@ -74,6 +76,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
             String::from_iter(again)
         )));
     }
+
     for id in nodes {
         prove_membership(session, id).await?;
     }
@@ -116,14 +119,19 @@ async fn find_holders(session: &mut Session, arguments: &Rejoin) -> Result<Vec<(
         let is_silent = session.view.members.iter().any(|member| {
             !member.is_up() && member.query_error().is_some() && member.replies_at() == Some(&target)
         });
-        targets.extend((!is_silent).then_some(target));
+        if !is_silent {
+            targets.insert(target);
+        }
     }
+
     let mut held = Vec::new();
     for target in targets {
         match async { hold::read_settings(&mut session.connect(&target).await?).await }.await {
             Ok(settings) => {
                 session.record_hold(&target, settings.is_hold());
-                held.extend(settings.is_hold().then_some((target, settings)));
+                if settings.is_hold() {
+                    held.push((target, settings));
+                }
             }
             Err(RepairError::NoReply { .. }) => {
                 session.print(format!("{target} does not reply, so it may still have a hold."));
@@ -139,15 +147,19 @@ async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
     let is_settled = |view: &ClusterView| {
         view.member(id).is_some_and(|node| node.is_up() && !is_outdated_primary(view, node))
     };
-    let (name, limit) = (name_node(session, id), session.topology_wait());
-    if is_settled(&session.view)
-        || session
-            .wait_for("the old primary to become a replica", limit, |view| is_settled(view).then_some(()))
-            .await
-            .is_some()
-    {
+    if is_settled(&session.view) {
         return Ok(());
     }
+
+    let name = name_node(session, id);
+    let limit = session.topology_wait();
+    let settled = session
+        .wait_for("the old primary to become a replica", limit, |view| is_settled(view).then_some(()))
+        .await;
+    if settled.is_some() {
+        return Ok(());
+    }
+
     Err(RepairError::Failed(format!(
         "{name} and another primary still claim the same slots. Repair the network between them first."
     )))
@@ -166,7 +178,8 @@ async fn wait_for_loading_nodes(session: &mut Session, id: NodeId) -> Result<()>
     Ok(())
 }
 
-/// Asks, saves, restores and releases. Returns the saved nodes. `named` is the node of the call, if it has returned.
+/// Asks the person, saves the endangered nodes, restores their keys, and releases the holds. Returns the saved nodes.
+/// `named` is the node of the call, if it has returned.
 async fn rescue(
     session: &mut Session,
     arguments: &Rejoin,
@@ -178,6 +191,7 @@ async fn rescue(
     if have_requested(&session.view).is_none() {
         session.wait_for("the replicas to call their primary", REQUEST_WAIT, have_requested).await;
     }
+
     let mut files = Files { arguments, holders: &holders, named, saved: Vec::new() };
     let first = files.create_next(session).await?;
     let name = first.as_ref().map(|file| &*file.writer.name);
@@ -185,17 +199,22 @@ async fn rescue(
     if named.is_none() {
         session.ask_separately();
     }
-    if session.confirm(&announcement).await? {
+    let has_waited = session.confirm(&announcement).await?;
+    if has_waited {
         session.reach_cluster().await?;
     }
+
     let newest = files.save_all(session, first).await?;
     let saved = files.saved;
     let Some((restore, keys)) = newest else {
-        return release_all(session, &holders, &saved).await.map(|()| saved);
+        release_all(session, &holders, &saved).await?;
+        return Ok(saved);
     };
+
     let path = PathBuf::from(&restore.source);
     let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
     session.set_way_forward([Operation::Restore(restore), again.clone()]);
+
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
     if needs_replicas_to_write(&session.view, &holders) {
         release_all(session, &holders, &saved).await?;
@@ -203,6 +222,7 @@ async fn rescue(
             prove_membership(session, *id).await?;
         }
     }
+
     let restored = match restore::restore_file(session, &path, keys, &SlotSet::all()).await {
         Ok(tally) => session.conclude(tally.to_string()).await,
         Err(error) => Err(error),
@@ -212,13 +232,15 @@ async fn rescue(
         Err(error) if error.needs_other_login() => return Err(error),
         // The file has the keys now, and the shard needs its replicas.
         Err(error) => {
-            release_all(session, &holders, &saved)
-                .await
-                .unwrap_or_else(|error| session.print(error.to_string()));
+            if let Err(release_error) = release_all(session, &holders, &saved).await {
+                session.print(release_error.to_string());
+            }
             return Err(error);
         }
     }
-    release_all(session, &holders, &saved).await.map(|()| saved)
+
+    release_all(session, &holders, &saved).await?;
+    Ok(saved)
 }
 
 /// What the rescue will do. It also tests that the login may release the holds.
@@ -239,6 +261,7 @@ async fn announce(
         }
         (false, None) => "No node waits for a full sync with keys. End the hold.".to_owned(),
     });
+
     let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
     let endangered = list_endangered_nodes(&session.view, &holders);
     for node in &endangered {
@@ -252,6 +275,7 @@ async fn announce(
             &format!("the {keys} of {}", join_first(&endangered, 5)),
         );
     }
+
     for (holder, now) in held {
         if let Some(text) = describe_kept_hold(session, holder) {
             announcement = announcement.caution(text);
@@ -262,6 +286,7 @@ async fn announce(
         session.connect(holder).await?.check_permission(&now.to_commands(wanted)[0]).await?;
         announcement = announce_change(announcement, holder, *now, wanted);
     }
+
     if is_away {
         announcement = announcement
             .caution(format!("If {} returns later, it deletes the keys that only it has.", arguments.node));
@@ -273,8 +298,8 @@ async fn announce(
 async fn release_all(session: &mut Session, holders: &[Target], saved: &[NodeId]) -> Result<()> {
     let mut kept = Vec::new();
     for holder in holders {
-        let (info, view) =
-            (session.connect(holder).await?.read_info().await?, session.reach_cluster().await?);
+        let info = session.connect(holder).await?.read_info().await?;
+        let view = session.reach_cluster().await?;
         if let Some(node) = list_endangered_nodes(&view, holders)
             .iter()
             .find(|node| !saved.contains(&node.id) && !is_saved_by_group(session, node.id))
@@ -309,7 +334,9 @@ async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
             member.and_then(Member::info).and_then(|info| info.unsigned(field)).unwrap_or(0)
         })
     };
-    let (name, mut limit) = (name_node(session, id), session.topology_wait());
+
+    let name = name_node(session, id);
+    let mut limit = session.topology_wait();
     loop {
         let before = measure_sync(&session.view);
         if let Some(text) = session
@@ -319,6 +346,7 @@ async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
             session.print(text);
             return Ok(());
         }
+
         let after = measure_sync(&session.view);
         if before.iter().zip(after).all(|(before, after)| after <= *before) {
             let text = format!(

@@ -23,9 +23,10 @@ pub(super) struct Replicas {
 }
 
 impl Replicas {
-    /// Lists those that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
+    /// Lists the replicas that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
     pub(super) async fn find(session: &Session, primary: &mut Connection) -> Result<Self> {
-        let (view, info) = (&session.view, read_replication(primary).await?);
+        let view = &session.view;
+        let info = read_replication(primary).await?;
         let useless = view.members.iter().filter(|node| node.is_failed || view.has_never_acknowledged(node));
         let useless = Vec::from_iter(useless.filter_map(|node| node.announced_address.as_ref()));
         let linked =
@@ -37,7 +38,7 @@ impl Replicas {
         self.linked.is_empty()
     }
 
-    /// Fails unless they get all writes so far within the usual limit. A person who accepts the risk is warned once instead.
+    /// Fails unless the replicas get all writes so far within the usual limit. A person who accepts the risk is warned once instead.
     pub(super) async fn require_copies(&mut self, session: &Session) -> Result<()> {
         let Some(text) = self.wait(session, NODE_WAIT).await? else { return Ok(()) };
         if !session.terminal.accepts_risk {
@@ -47,22 +48,26 @@ impl Replicas {
         session.terminal.accept_risk(text)
     }
 
-    /// Waits until they have all writes so far. Returns a sentence about those that do not get them within the limit.
+    /// Waits until the replicas have all writes so far. Returns a sentence about the replicas that are still behind after `limit`.
     pub(super) async fn wait(&mut self, session: &Session, limit: Duration) -> Result<Option<String>> {
         if self.linked.is_empty() {
             return Ok(None);
         }
+
         let (reader, asker) = match &mut self.connections {
             Some(connections) => connections,
             none => {
                 none.insert((session.connect(&self.primary).await?, session.connect(&self.primary).await?))
             }
         };
+
         let written = read_replication(reader).await?.unsigned("master_repl_offset").unwrap_or(0);
         // `WAIT` counts only the writes of its own connection. But if it cannot succeed, the primary asks all replicas for their
         // offsets at once, which they send only once a second otherwise.
         asker.send(&Pipeline::from_command(&["WAIT", "1000000", "1"])).await?;
-        let (end, mut pause) = (Instant::now() + limit, Duration::from_millis(1));
+
+        let end = Instant::now() + limit;
+        let mut pause = Duration::from_millis(1);
         let behind = loop {
             tokio::time::sleep(pause).await;
             let info = read_replication(reader).await?;
@@ -75,13 +80,20 @@ impl Replicas {
             }
             pause = LONGEST_PAUSE.min(2 * pause);
         };
+
         // An idle server notices the timeout of `WAIT` only at its next command.
         reader.call(&["PING"]).await?;
         asker.read().await?;
-        Ok((!behind.is_empty()).then(|| {
-            let (replicas, time) = (join_first(behind, 5), format_seconds(limit.as_secs_f64()));
-            format!("The last writes of {} have not reached {replicas} within {time}, so a failover would lose them.", self.primary)
-        }))
+
+        if behind.is_empty() {
+            return Ok(None);
+        }
+        let replicas = join_first(behind, 5);
+        let time = format_seconds(limit.as_secs_f64());
+        Ok(Some(format!(
+            "The last writes of {} have not reached {replicas} within {time}, so a failover would lose them.",
+            self.primary
+        )))
     }
 }
 

@@ -73,12 +73,14 @@ impl SyncSettings {
         if !self.is_hold() {
             return self;
         }
+
         let digits = self.delay.checked_sub(HOLD_BASE).filter(|digits| *digits < 2_000_000);
         let old = digits.map(|digits| Self {
             is_diskless: digits >= 1_000_000,
             delay: digits % 10_000,
             max_replicas: Some(digits / 10_000 % 100),
         });
+
         let peers = view.members.iter().filter_map(Self::from_member).filter(|peer| !peer.is_hold());
         let usual = peers.sorted().dedup_with_count().max().map(|(_, settings)| settings);
         let old = old.filter(|old| !old.is_hold()).or(usual).unwrap_or(Self::DEFAULT);
@@ -89,12 +91,15 @@ impl SyncSettings {
     /// setting at a time. It gets the delay first, because that has the old values.
     pub fn to_commands(self, wanted: Self) -> Vec<Vec<String>> {
         let mut pairs = vec![[DELAY.to_owned(), wanted.delay.to_string()]];
-        if let Some(number) = wanted.max_replicas.filter(|_| self.max_replicas != wanted.max_replicas) {
+        if self.max_replicas != wanted.max_replicas
+            && let Some(number) = wanted.max_replicas
+        {
             pairs.push([MAX_REPLICAS.to_owned(), number.to_string()]);
         }
         if wanted.is_diskless != self.is_diskless {
             pairs.push([DISKLESS, if wanted.is_diskless { "yes" } else { "no" }].map(str::to_owned));
         }
+
         let groups = pairs.chunks(if self.max_replicas.is_some() { pairs.len() } else { 1 });
         groups
             .map(|pairs| [&["CONFIG".to_owned(), "SET".to_owned()], pairs.as_flattened()].concat())

@@ -22,6 +22,7 @@ pub fn list_possible_holders(view: &ClusterView, node: &Member) -> BTreeSet<Targ
     };
     let shard = view.members.iter().filter(is_in_shard).filter(|member| member.is_up());
     let mut targets = BTreeSet::from_iter(shard.filter_map(Member::replies_at).cloned());
+
     targets.extend(
         node.called_address()
             .map(Target::Tcp)
@@ -68,7 +69,11 @@ pub fn describe_missed_hold(
     let is_replica = |target| {
         view.members.iter().any(|it| it.replies_at() == Some(target) && !it.is_primary() && it.id != id)
     };
-    let (holder, _) = held.first().filter(|_| held.iter().all(|(holder, _)| is_replica(holder)))?;
+    if !held.iter().all(|(holder, _)| is_replica(holder)) {
+        return None;
+    }
+
+    let (holder, _) = held.first()?;
     Some(format!(
         "The hold was on {holder}, which is no primary, and {node} copies {primary}. Keys that only {node} had are not restored."
     ))

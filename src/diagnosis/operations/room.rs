@@ -46,16 +46,19 @@ pub enum Overflow {
 
 impl Overflow {
     pub fn from_info(node: impl Display, memory: MemoryUse, info: &Info) -> Self {
-        let (used, limit) = (format_bytes(memory.used), format_bytes(memory.limit.unwrap_or(0)));
+        let used = format_bytes(memory.used);
+        let limit = format_bytes(memory.limit.unwrap_or(0));
         let full = format!("{node} has no memory for more keys: it uses {used} of {limit}.");
         if memory.refuses_when_full() {
             return Self::Harmful(format!(
                 "{full} It would refuse the writes of clients, so raise its maxmemory."
             ));
         }
+
         let text =
             format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)));
-        if info.unsigned("evicted_keys") > Some(0) { Self::Usual(text) } else { Self::Harmful(text) }
+        let has_evicted = info.unsigned("evicted_keys").is_some_and(|keys| keys > 0);
+        if has_evicted { Self::Usual(text) } else { Self::Harmful(text) }
     }
 }
 

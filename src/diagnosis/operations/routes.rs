@@ -51,6 +51,7 @@ impl Routes {
         for owner in view.owners() {
             let route = find_serving_target(owner).map_or_else(Route::Blocked, Route::Owner);
             this.add(owner.slots.iter(), route);
+
             let open_slots = owner.cluster_nodes().into_iter().flat_map(|reply| &reply.open_slots);
             for open in open_slots
                 .filter(|open| open.direction == SlotDirection::Migrating && owner.slots.contains(open.slot))
@@ -59,6 +60,7 @@ impl Routes {
                 this.add([open.slot], route.unwrap_or_else(Route::Blocked));
             }
         }
+
         // The keys would be lost if they went to the primary that loses the slot.
         this.add(
             view.coverage.conflicting.iter(),
@@ -68,7 +70,9 @@ impl Routes {
     }
 
     fn add(&mut self, slots: impl IntoIterator<Item = u16>, route: Route) {
-        slots.into_iter().for_each(|slot| self.by_slot[usize::from(slot)] = self.routes.len());
+        for slot in slots {
+            self.by_slot[usize::from(slot)] = self.routes.len();
+        }
         self.routes.push(route);
     }
 
@@ -86,20 +90,27 @@ pub fn list_owners_awaiting_coverage(view: &ClusterView) -> Vec<Target> {
             && view.find_presence(owner) == Presence::Connected
     };
     let is_waiting = view.coverage.count_uncovered() > 0 && Votes::from_working(view).has_quorum();
-    let owners = view.owners().filter(|_| is_waiting);
-    owners.filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
+    if !is_waiting {
+        return Vec::new();
+    }
+
+    view.owners().filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
 }
 
 /// Where a primary takes writes, or why it takes none.
 fn find_serving_target(primary: &Member) -> Result<Target, String> {
-    match primary.replies_at().filter(|_| primary.is_up() && !primary.is_loading()) {
-        None => Err(format!("{primary} does not reply, or loads its data")),
-        Some(_) if !primary.cluster_info().is_some_and(|info| info.state_ok) => {
-            Err(format!("{primary} has cluster_state:fail"))
-        }
-        Some(_) if primary.claimed_slots().is_none() => Err(format!("{primary} has become a replica")),
-        Some(target) => Ok(target.clone()),
+    let target = match primary.replies_at() {
+        Some(target) if primary.is_up() && !primary.is_loading() => target,
+        _ => return Err(format!("{primary} does not reply, or loads its data")),
+    };
+
+    if !primary.cluster_info().is_some_and(|info| info.state_ok) {
+        return Err(format!("{primary} has cluster_state:fail"));
     }
+    if primary.claimed_slots().is_none() {
+        return Err(format!("{primary} has become a replica"));
+    }
+    Ok(target.clone())
 }
 
 fn find_moving_route(owner: &Member, target: Option<&Member>, slot: u16) -> Result<Route, String> {

@@ -46,9 +46,9 @@ impl ServerState {
         Some(Self { info: member.info()?.clone(), flushes })
     }
 
-    /// Whether it has been flushed since its start.
+    /// Whether the server has been flushed since its start.
     pub fn was_flushed(&self) -> bool {
-        self.flushes > Some(0)
+        self.flushes.is_some_and(|flushes| flushes > 0)
     }
 
     /// The keys that it has evicted since an earlier moment.
@@ -64,6 +64,7 @@ impl ServerState {
         {
             return Some("has restarted".to_owned());
         }
+
         if matches!(reliance, Reliance::Role | Reliance::RoleAndKeys) {
             let is_primary = self.info.text("role") == Some("master");
             if differs("role") {
@@ -74,18 +75,21 @@ impl ServerState {
                 return Some("has begun to copy another server".to_owned());
             }
         }
+
         if reliance != Reliance::Process && before.flushes.is_some() && self.flushes > before.flushes {
             return Some("was flushed".to_owned());
         }
-        matches!(reliance, Reliance::Keys | Reliance::RoleAndKeys)
-            .then(|| self.find_loss_since(before))
-            .flatten()
+        match reliance {
+            Reliance::Keys | Reliance::RoleAndKeys => self.find_loss_since(before),
+            Reliance::Process | Reliance::Role => None,
+        }
     }
 
     /// Clients may delete many keys, as those of a queue. So without a flush, a dataset has vanished only if nothing is left.
     fn find_loss_since(&self, before: &Self) -> Option<String> {
         let removed = self.measure_growth(before, "expired_keys") + self.count_evicted_since(before);
-        let (expected, left) = (count_keys(&before.info).saturating_sub(removed), count_keys(&self.info));
+        let expected = count_keys(&before.info).saturating_sub(removed);
+        let left = count_keys(&self.info);
         (is_loss(expected, left) && (left == 0 || self.flushes.is_none()))
             .then(|| format!("had {}, and has {left}", format_keys(count_keys(&before.info))))
     }
@@ -124,7 +128,8 @@ mod tests {
             ("expired_keys:0\r\ndb0:keys=1000", "expired_keys:1000\r\ndb0:keys=0", 1, &[]),
             ("master_replid:1", "master_replid:2", 1, &[]),
         ] {
-            let (before, after) = (read(PRIMARY, Some(1)), read(&PRIMARY.replace(old, new), Some(flushes)));
+            let before = read(PRIMARY, Some(1));
+            let after = read(&PRIMARY.replace(old, new), Some(flushes));
             for reliance in [Process, Keys, Role, RoleAndKeys] {
                 let change = after.find_change_since(&before, reliance);
                 assert_eq!(change.is_some(), noticed.contains(&reliance), "{new} {reliance:?}: {change:?}");

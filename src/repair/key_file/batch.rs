@@ -54,11 +54,13 @@ pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
 
 /// Packs a command RESTORE for each key, after ASKING if its flag is set. The parts must be written in their order.
 pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>) -> Vec<Cow<'a, [u8]>> {
-    let (mut parts, mut bytes) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut bytes = Vec::new();
     for (key, needs_asking) in keys {
         if needs_asking {
             pack_command(&mut bytes, &["ASKING"]);
         }
+
         let digits = key.expires_at.checked_ilog10().unwrap_or(0) + 1;
         // Writing to memory cannot fail.
         write!(bytes, "*5\r\n$7\r\nRESTORE\r\n${}\r\n", key.name.len()).unwrap_or_default();
@@ -72,6 +74,7 @@ pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>
         }
         bytes.extend_from_slice(b"\r\n$6\r\nABSTTL\r\n");
     }
+
     parts.push(Cow::Owned(bytes));
     parts
 }

@@ -65,18 +65,17 @@ impl KeyWriter {
     }
 
     fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String, way_out: &str) -> Self {
-        let (way_out, state_bytes) = (way_out.to_owned(), unfinished.as_deref().map_or(0, measure_state));
-        let (output, pending, checksum) = (File::from_std(file), Vec::new(), Crc::new());
+        let state_bytes = unfinished.as_deref().map_or(0, measure_state);
         Self {
-            output,
+            output: File::from_std(file),
             unfinished,
             name,
-            pending,
+            pending: Vec::new(),
             database: 0,
-            checksum,
+            checksum: Crc::new(),
             keys: 0,
             is_within_keys: false,
-            way_out,
+            way_out: way_out.to_owned(),
             state_bytes,
         }
     }
@@ -111,16 +110,19 @@ impl KeyWriter {
         database: u32,
         keys: impl IntoIterator<Item = &'a SavedKey>,
     ) -> Result<()> {
-        if std::mem::replace(&mut self.database, database) != database {
+        if self.database != database {
+            self.database = database;
             pack_command(&mut self.pending, &["SELECT", &database.to_string()]);
         }
+
         self.is_within_keys = true;
         self.write_pending().await?;
         let keys = Vec::from_iter(keys.into_iter().map(|key| (key, false)));
         for part in pack_restores(keys.iter().copied()) {
             self.write(&part).await?;
         }
-        (self.keys, self.is_within_keys) = (self.keys + keys.len() as u64, false);
+        self.keys += keys.len() as u64;
+        self.is_within_keys = false;
         Ok(())
     }
 
@@ -147,6 +149,7 @@ impl KeyWriter {
         pack_command(&mut self.pending, &["ECHO", &format_file_end(self.keys, self.checksum.sum())]);
         self.write_pending().await?;
         self.output.flush().await.map_err(|error| self.fail(&error))?;
+
         if let Some(path) = self.unfinished.clone() {
             self.sync().await?;
             // So that the name survives a crash, too. Not all file systems can do that.

@@ -28,21 +28,24 @@ pub(crate) struct ForeignKeys {
     pub(crate) slots: SlotSet,
 }
 
-/// Counts them in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
+/// Counts the foreign keys of a server in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
 pub(crate) async fn count_foreign_keys(
     server: &mut Connection,
     info: &Info,
     table: &ClusterNodes,
 ) -> Result<ForeignKeys> {
-    let (unreadable, mut counts) = (SlotSet::all().difference(&find_readable_slots(table)), Vec::new());
+    let unreadable = SlotSet::all().difference(&find_readable_slots(table));
+    let mut counts = Vec::new();
     for database in list_databases(info) {
         server.select(database).await?;
         counts.extend(count_slots(server, &unreadable).await?.0);
     }
+
     let readable = find_readable_slots(&server.read_table().await?);
     counts.retain(|(slot, _)| !readable.contains(*slot));
     let mut found =
         ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
+
     if found.keys == 0 && hides_foreign_keys(info) {
         // Writes distort a count, so three in a row must miss keys.
         found.keys = u64::MAX;
@@ -59,8 +62,12 @@ pub(crate) async fn count_foreign_keys(
 
 /// The keys in these slots, in all databases.
 pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &SlotSet) -> Result<u64> {
+    if slots.is_empty() {
+        return Ok(0);
+    }
+
     let mut total = 0;
-    for database in list_databases(info).into_iter().filter(|_| !slots.is_empty()) {
+    for database in list_databases(info) {
         server.select(database).await?;
         total += count_slots(server, slots).await?.0.iter().map(|(_, keys)| keys).sum::<u64>();
     }
@@ -69,7 +76,8 @@ pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &
 
 /// The keys in each of these slots of the selected database, and its smallest size meanwhile.
 pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Result<(Vec<(u16, u64)>, u64)> {
-    let (mut counts, mut total) = (Vec::new(), server.call_for_count(&["DBSIZE"]).await?);
+    let mut counts = Vec::new();
+    let mut total = server.call_for_count(&["DBSIZE"]).await?;
     for chunk in slots.iter().collect_vec().chunks(SLOTS_AT_ONCE) {
         let commands = chunk.iter().map(|slot| format_words(&format!("CLUSTER COUNTKEYSINSLOT {slot}")));
         let replies = server.call_all(&commands.chain([format_words("DBSIZE")]).collect_vec()).await?;
@@ -93,6 +101,7 @@ pub(crate) async fn import_foreign_slots(
         None if foreign.keys == 0 => return Ok(SlotSet::new()),
         None => find_hidden_slots(session, server, table, foreign.keys).await?,
     };
+
     // A mark that another program has set since is not ours to remove.
     let unmarked = slots.difference(&find_readable_slots(&server.read_table().await?));
     let owners = find_owners(table, &unmarked).map_err(|unowned| refuse_unowned(server, &unowned))?;
@@ -102,6 +111,7 @@ pub(crate) async fn import_foreign_slots(
             "If this run is killed, send: {target}> CLUSTER SETSLOT SLOT STABLE, for the slots {unmarked}"
         ));
     }
+
     session.add_marks(&server.target, &unmarked);
     for chunk in owners.into_iter().collect_vec().chunks(SLOTS_AT_ONCE) {
         server.call_all(&chunk.iter().map(|(slot, owner)| write_import(*slot, *owner)).collect_vec()).await?;
@@ -130,6 +140,7 @@ async fn find_hidden_slots(
     let foreign = SlotSet::all().difference(&find_readable_slots(table));
     let mut peers = table.table.rows.iter().filter(|row| row.id != table.myself && row.is_voting_primary());
     let peer = peers.next().ok_or_else(|| refuse_unowned(server, &foreign))?.id;
+
     let migrations = session.look().await.open_migrations();
     let mut running = migrations.iter().filter(|open| !open.is_left_over && is_moving(session, open));
     if running.any(|open| [open.source, open.target].contains(&Some(table.myself))) {
@@ -140,6 +151,7 @@ async fn find_hidden_slots(
             format_keys(keys)
         ))?;
     }
+
     let mut found = SlotSet::new();
     for chunk in foreign.iter().collect_vec().chunks(SEARCHED_AT_ONCE) {
         found = found.union(&search_slots(server, chunk, peer).await?);
@@ -154,21 +166,21 @@ fn is_moving(session: &Session, open: &OpenMigration) -> bool {
         || source.is_some_and(|table| table.open_slots.iter().any(|mark| open.slots.contains(mark.slot)))
 }
 
-/// Those of these slots in which a node has hidden keys.
+/// Returns the slots among `slots` in which a node has hidden keys.
 async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> Result<SlotSet> {
     let mut commands = vec![format_words("MULTI"), format_words("CLUSTER NODES")];
     for slot in slots {
         commands.push(write_import(*slot, peer));
-        commands.extend(
-            [format!("CLUSTER COUNTKEYSINSLOT {slot}"), format!("CLUSTER SETSLOT {slot} STABLE")]
-                .map(|it| format_words(&it)),
-        );
+        commands.push(format_words(&format!("CLUSTER COUNTKEYSINSLOT {slot}")));
+        commands.push(format_words(&format!("CLUSTER SETSLOT {slot} STABLE")));
     }
     commands.push(format_words("EXEC"));
+
     let replies = server.call_all(&commands).await?;
     let replies = replies.last().and_then(Reply::array).and_then(<[Reply]>::split_first);
     let (table, replies) = replies.ok_or_else(|| server.reject_reply("EXEC"))?;
     let table = parse_single_table(table).ok_or_else(|| server.reject_reply("CLUSTER NODES"))?;
+
     // A migration has begun in the last moment, and gets its marks back.
     for mark in table.open_slots.iter().filter(|mark| slots.contains(&mark.slot)) {
         let direction = if mark.direction == SlotDirection::Importing { "IMPORTING" } else { "MIGRATING" };
@@ -176,11 +188,11 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
             .call(&format_words(&format!("CLUSTER SETSLOT {} {direction} {}", mark.slot, mark.peer)))
             .await?;
     }
-    let counts = slots
-        .iter()
-        .copied()
-        .zip(replies.iter().skip(1).step_by(3).map(|count| count.unsigned().unwrap_or(0)));
-    Ok(SlotSet::with_keys(&counts.collect_vec()).difference(&find_readable_slots(&table)))
+
+    // Each slot has three replies: to IMPORTING, to COUNTKEYSINSLOT and to STABLE.
+    let key_counts = replies.iter().skip(1).step_by(3).map(|count| count.unsigned().unwrap_or(0));
+    let counts = slots.iter().copied().zip(key_counts).collect_vec();
+    Ok(SlotSet::with_keys(&counts).difference(&find_readable_slots(&table)))
 }
 
 fn write_import(slot: u16, source: NodeId) -> Vec<String> {

@@ -50,15 +50,15 @@ impl Restorer {
             let mut owner = session.connect(&target).await?;
             session.set_temporarily(&mut owner, FULL_COVERAGE, "no").await?;
         }
-        let (owners, unmoved, question, receipts, tally) = Default::default();
+
         Ok(Self {
             routes: Routes::from_view(&session.view),
-            owners,
-            unmoved,
-            question,
-            receipts,
+            owners: BTreeMap::new(),
+            unmoved: BTreeMap::new(),
+            question: Default::default(),
+            receipts: Receipts::default(),
             progress: Progress::new(session.terminal),
-            tally,
+            tally: Tally::default(),
         })
     }
 
@@ -72,22 +72,29 @@ impl Restorer {
         let mut keys =
             batch.keys.iter().sorted_by_key(|key| &key.name).dedup_by(|a, b| a.name == b.name).collect_vec();
         self.tally.existing += (batch.keys.len() - keys.len()) as u64;
-        let (end, mut existing, mut has_waited) =
-            (Instant::now() + session.topology_wait(), Vec::new(), false);
+
+        let end = Instant::now() + session.topology_wait();
+        let mut existing = Vec::new();
+        let mut has_waited = false;
         loop {
             let outcomes = self.try_keys(session, batch.database, &keys).await;
             let counted = self.tally.add(&mut keys, &mut existing, outcomes);
             session.has_changed |= self.tally.restored > 0;
             session.set_failure_note("tally", Some(format!("So far: {}", self.tally)));
+
             let Some(obstacle) = counted? else { break };
             if Instant::now() >= end {
                 return Err(RepairError::Failed(format!("Keys cannot be restored now: {obstacle}.")));
             }
+
             self.progress.report(|| format!("Waiting: {obstacle}."));
             tokio::time::sleep(PAUSE).await;
             self.routes = Routes::from_view(&*session.look().await);
-            (self.owners, self.unmoved, has_waited) = (BTreeMap::new(), BTreeMap::new(), true);
+            self.owners.clear();
+            self.unmoved.clear();
+            has_waited = true;
         }
+
         if has_waited {
             session.check_watched().await?;
         }
@@ -129,6 +136,7 @@ impl Restorer {
                 return vec![((0..keys.len()).collect(), Err(error))];
             }
         }
+
         let mut shares: BTreeMap<&Target, (Vec<usize>, Vec<_>)> = BTreeMap::new();
         for (index, (key, slot)) in keys.iter().zip(slots).enumerate() {
             let is_unmoved =
@@ -149,13 +157,16 @@ impl Restorer {
                 Err(outcome) => results.push((vec![index], Ok(vec![outcome]))),
             }
         }
+
         for target in shares.keys().copied().collect_vec() {
             if let Err(error) = self.receipts.watch(session, target).await {
                 let (indices, _) = shares.remove(target).unwrap_or_default();
                 results.push((indices, Err(error)));
             }
         }
-        let (session, question) = (&*session, &self.question);
+
+        let session = &*session;
+        let question = &self.question;
         let transfers = shares.into_iter().map(|(target, (indices, share))| {
             let known = self.owners.remove(target);
             async move {
@@ -167,6 +178,7 @@ impl Restorer {
                 (Some(owner), (indices, outcomes))
             }
         });
+
         for (owner, result) in join_all(transfers).await {
             self.owners.extend(owner.map(|owner| (owner.server.target.clone(), owner)));
             results.push(result);
@@ -179,6 +191,7 @@ impl Restorer {
         if self.unmoved.contains_key(&(database, slot)) {
             return Ok(());
         }
+
         let mut owner = connect(session, target, self.owners.remove(target)).await?;
         owner.server.select(database).await?;
         let count = owner.server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]).await?;
@@ -186,6 +199,7 @@ impl Restorer {
             .server
             .call(&["CLUSTER", "GETKEYSINSLOT", &slot.to_string(), &count.max(1).to_string()])
             .await?;
+
         let names = reply.array().unwrap_or_default().iter().filter_map(Reply::bytes).map(<[u8]>::to_vec);
         self.unmoved.insert((database, slot), names.collect());
         self.owners.insert(target.clone(), owner);
@@ -198,6 +212,7 @@ impl Restorer {
             String::from_utf8_lossy(code.split(|byte| *byte == b'\n').next().unwrap_or_default());
         let name =
             first_line.split_whitespace().find_map(|word| word.strip_prefix("name=")).unwrap_or_default();
+
         let mut is_loaded = false;
         for id in session.view.owners().filter(|owner| owner.is_up()).map(|owner| owner.id).collect_vec() {
             let mut server = session.connect_to(id).await?;
@@ -205,14 +220,20 @@ impl Restorer {
                 continue;
             }
             match server.call(&[&b"FUNCTION"[..], b"LOAD", code]).await {
-                Ok(_) => (is_loaded, session.has_changed) = (true, true),
+                Ok(_) => {
+                    is_loaded = true;
+                    session.has_changed = true;
+                }
                 Err(RepairError::ErrorReply { node, text, .. }) => {
                     self.tally.reject(format!("the library {name}: {node}: {text}"));
                 }
                 Err(error) => return Err(error),
             }
         }
-        self.tally.libraries += u64::from(is_loaded);
+
+        if is_loaded {
+            self.tally.libraries += 1;
+        }
         Ok(())
     }
 }

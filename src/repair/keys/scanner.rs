@@ -76,7 +76,7 @@ impl KeyScanner {
         Ok(Batch { libraries, ..Batch::default() })
     }
 
-    /// The next keys, which may be none; `None` at the end.
+    /// Reads the next batch of keys, which may be empty. Returns `None` after the last database.
     pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
         if self.listed.is_empty() && self.cursor.is_none() {
             self.databases.pop_front();
@@ -84,15 +84,14 @@ impl KeyScanner {
         }
         let Some(&database) = self.databases.front() else { return Ok(None) };
         self.server.select(database).await?;
-        if let Some(cursor) = self.cursor.filter(|_| self.listed.is_empty()) {
+        if self.listed.is_empty()
+            && let Some(cursor) = self.cursor
+        {
             self.list_keys(cursor).await?;
         }
-        let mut bytes = 0;
-        let fitting = self.listed.iter().take_while(|(_, size)| {
-            bytes += size;
-            bytes <= self.batch_bytes
-        });
-        let count = fitting.count().max(1).min(self.listed.len());
+
+        let count = self.count_next_batch();
+
         let usual_patience = self.server.patience;
         if let Some((name, size @ HUGE_KEY_BYTES..)) = self.listed.front() {
             self.terminal.print(&format!(
@@ -105,12 +104,25 @@ impl KeyScanner {
             self.terminal.ask("Go on?").await?;
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
+
         expect_size(&mut self.server, self.listed.front().map_or(0, |(_, size)| *size));
         let names = Vec::from_iter(self.listed.iter().take(count).map(|(name, _)| &name[..]));
         let keys = read_keys(&mut self.server, &self.info, &names, &self.importing).await?;
         self.server.patience = usual_patience;
         self.listed.drain(..count);
         Ok(Some(Batch { database, keys, libraries: Vec::new() }))
+    }
+
+    /// Counts the listed keys that fit into one batch. A key that is larger than a batch gets a batch of its own.
+    fn count_next_batch(&self) -> usize {
+        let mut bytes = 0;
+        for (index, (_, size)) in self.listed.iter().enumerate() {
+            bytes += size;
+            if bytes > self.batch_bytes {
+                return index.max(1);
+            }
+        }
+        self.listed.len()
     }
 
     async fn list_keys(&mut self, cursor: u64) -> Result<()> {
@@ -122,6 +134,7 @@ impl KeyScanner {
         };
         let next: u64 =
             next.text().and_then(|text| text.parse().ok()).ok_or_else(|| self.server.reject_reply("SCAN"))?;
+
         let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
         names.retain(|name| !self.reads_only_importing || self.importing.contains(compute_slot(name)));
         let sizes = self.measure_keys(&names).await?;
@@ -159,6 +172,7 @@ pub(crate) async fn read_keys(
         Some(false) => ("PTTL", read_milliseconds(server).await?),
         _ => ("PEXPIRETIME", 0),
     };
+
     let mut replies = call_for_keys(server, &[&["DUMP"], &[command]], names, importing).await?.into_iter();
     let mut keys = Vec::with_capacity(names.len());
     for name in names {
@@ -187,15 +201,18 @@ pub(crate) fn expect_size(server: &mut Connection, size: u64) {
         size.saturating_mul(2).clamp(VALUE_LIMIT as u64, MAX_VALUE_BYTES).try_into().unwrap_or(usize::MAX);
 }
 
-/// Sends each of the commands for each key in one pipeline, and returns the replies. That for a key which has migrated is nil.
+/// Sends each of the commands for each key in one pipeline, and returns the replies. The reply for a key that has migrated is nil.
 pub(crate) async fn call_for_keys(
     server: &mut Connection,
     commands: &[&[&str]],
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<Reply>> {
-    let (mut pipeline, mut words, mut sent) = (Pipeline::default(), Vec::new(), Vec::new());
+    let mut pipeline = Pipeline::default();
+    let mut words = Vec::new();
+    let mut sent = Vec::new();
     let imports = !importing.is_empty();
+
     for name in names {
         for command in commands {
             if imports && importing.contains(compute_slot(name)) {
@@ -209,7 +226,9 @@ pub(crate) async fn call_for_keys(
         }
     }
     server.send(&pipeline).await?;
-    let (mut replies, mut failure) = (Vec::with_capacity(sent.len()), None);
+
+    let mut replies = Vec::with_capacity(sent.len());
+    let mut failure = None;
     for command in sent {
         match (server.read_value().await?, command) {
             (Reply::Error { code, .. }, Some(_)) if code == "ASK" => replies.push(Reply::Nil),

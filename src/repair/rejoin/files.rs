@@ -70,6 +70,7 @@ impl Files<'_> {
             Some(path) => (path.with_file_name(own_name), None),
             None => (own_name, None),
         };
+
         let address = session.view.member(node).and_then(|member| session.write_address(member));
         let [save, restore] = session.write_streams(&address.unwrap_or_else(|| node.to_string()), &path);
         let way_out = format!(
@@ -86,10 +87,14 @@ impl Files<'_> {
         session: &mut Session,
         first: Option<NodeFile>,
     ) -> Result<Option<(Restore, u64)>> {
-        let (mut next, mut newest) = (first.filter(|file| self.find_next(session) == Some(file.node)), None);
-        while let Some(mut file) =
-            if next.is_some() { next.take() } else { self.create_next(session).await? }
-        {
+        let mut next = first.filter(|file| self.find_next(session) == Some(file.node));
+        let mut newest = None;
+        loop {
+            if next.is_none() {
+                next = self.create_next(session).await?;
+            }
+            let Some(mut file) = next.take() else { break };
+
             write_file(session, &mut file).await?;
             self.saved.push(file.node);
             if let Some(group) = &session.rejoin_group {
@@ -124,6 +129,7 @@ async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &m
     }
     session.print(format!("Read {} of {target}.", format_keys(keys?)));
     writer.finish().await?;
+
     if let Some(wanted) = wanted {
         match save::give_name_to_newer(writer.name.as_ref(), wanted).await {
             Ok(earlier) => {
@@ -134,6 +140,7 @@ async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &m
             Err(error) => session.print(error.to_string()),
         }
     }
+
     session.print(format!(
         "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
         writer.name

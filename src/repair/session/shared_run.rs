@@ -52,15 +52,14 @@ impl SharedRun {
     pub(crate) fn new(access: Access) -> Arc<Self> {
         let cluster =
             SharedCluster { access, view: Arc::default(), polled_at: None, logins: 0, is_last_login: false };
-        let (announcements, has_agreed, settings, is_interrupted) = Default::default();
         let transfers = Arc::new(Semaphore::new(MAX_TRANSFERS));
         Arc::new(Self {
             cluster: Mutex::new(cluster),
-            announcements,
-            has_agreed,
-            settings,
+            announcements: Default::default(),
+            has_agreed: Default::default(),
+            settings: Default::default(),
             transfers,
-            is_interrupted,
+            is_interrupted: Default::default(),
         })
     }
 
@@ -129,18 +128,24 @@ impl Session {
     /// Asks whether to go on. In a shared run, the question comes once, when all calls have printed what they will do.
     pub(super) async fn ask_to_go_on(&mut self) -> Result<()> {
         let terminal = self.terminal;
-        let Some(share) = self.share.as_mut().filter(|_| terminal.is_interactive() && !terminal.is_dry_run)
-        else {
+        if !terminal.is_interactive() || terminal.is_dry_run {
+            return terminal.ask("Go on?").await;
+        }
+        let Some(share) = &mut self.share else {
             return terminal.ask("Go on?").await;
         };
+
+        // Each call holds a read lock until it has printed its announcement, so the write lock waits for all calls.
         share.announcement = None;
         drop(share.run.announcements.write().await);
         if share.asks_separately {
             return terminal.ask("Go on?").await;
         }
+
         let ask =
             async || terminal.without_label().ask("One answer counts for all of them. Go on?").await.is_ok();
-        share.run.has_agreed.get_or_init(ask).await.then_some(()).ok_or(RepairError::Cancelled)
+        let has_agreed = *share.run.has_agreed.get_or_init(ask).await;
+        if has_agreed { Ok(()) } else { Err(RepairError::Cancelled) }
     }
 
     /// Takes the login that another call has found since this attempt began, or else looks for one. Returns whether there is one.
@@ -148,6 +153,7 @@ impl Session {
         let Some(share) = &mut self.share else {
             return self.access.replace_login(error, self.terminal).await;
         };
+
         let mut cluster = share.run.cluster.lock().await;
         if cluster.logins == share.login {
             if cluster.is_last_login || !cluster.access.replace_login(error, self.terminal).await {

@@ -20,7 +20,9 @@ impl Session {
             seed: seed.unwrap_or_else(|| node.to_owned()),
             if_lost: false,
         });
-        let [save, restore] = [save, restore].map(|operation| self.write_without_terminal(operation));
+        let save = self.write_without_terminal(save);
+        let restore = self.write_without_terminal(restore);
+
         match self.access.write_login_by_input() {
             Some(login) => [
                 format!("  $ printf '%s\\n' \"$PASSWORD\" | {save} {login} > {file}"),
@@ -44,11 +46,14 @@ impl Session {
         let start =
             if operator.uses_exec() { operator.write_call_without_terminal() } else { EXPORTER.to_owned() };
         let mut words = vec![start, Repair { operation, ..self.command.clone() }.to_command_line()];
+
         let has_other_login = self.access.write_login_by_input().is_some();
         for flag in self.access_flags.iter().filter(|flag| *flag != "--yes") {
             let is_login =
                 [PASSWORD_FILE, "--cluster.username", "--user"].iter().any(|name| flag.starts_with(name));
-            words.extend((!is_login || !has_other_login).then(|| flag.clone()));
+            if !is_login || !has_other_login {
+                words.push(flag.clone());
+            }
         }
         words.join(" ") + " --yes"
     }

@@ -47,6 +47,7 @@ impl Session {
             server.target,
             back.map(quote_for_shell).join(" ")
         ));
+
         self.add_undo(&server.target, &back);
         let result = server.call(&["CONFIG", "SET", name, value]).await;
         if matches!(result, Err(RepairError::Denied { .. } | RepairError::ErrorReply { .. })) {
@@ -78,6 +79,7 @@ impl Session {
         if self.leftovers.marks.is_empty() {
             return;
         }
+
         let view = self.look().await;
         for (target, mut slots) in std::mem::take(&mut self.leftovers.marks) {
             let node = view.members.iter().find(|node| node.replies_at() == Some(&target));
@@ -86,9 +88,9 @@ impl Session {
                     .intersection(&find_importing_slots(table))
                     .difference(&find_arriving_slots(&view, table.myself));
             }
-            slots.iter().for_each(|slot| {
+            for slot in slots.iter() {
                 self.add_undo(&target, &["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"]);
-            });
+            }
         }
     }
 
@@ -127,10 +129,11 @@ impl Session {
 
     /// Records whether a server has a hold that must be named if the run fails.
     pub(crate) fn record_hold(&mut self, target: &Target, is_held: bool) {
-        match is_held {
-            true => self.leftovers.holds.insert(target.clone()),
-            false => self.leftovers.holds.remove(target),
-        };
+        if is_held {
+            self.leftovers.holds.insert(target.clone());
+        } else {
+            self.leftovers.holds.remove(target);
+        }
     }
 
     /// Sets or removes the sentence about a subject that is printed if the run fails, such as what it has done so far.
@@ -159,7 +162,10 @@ impl Session {
         let closed =
             self.close_files(result.is_ok()).await.inspect_err(|error| print_error(&error.to_string()));
         let Some(error) = result.and(closed).err().filter(|error| error.exit_code() != 0) else { return 0 };
-        self.leftovers.notes.values().for_each(|note| self.terminal.print_error(note));
+
+        for note in self.leftovers.notes.values() {
+            self.terminal.print_error(note);
+        }
         for target in &self.leftovers.holds {
             let name = quote_for_shell(&target.to_string()).into_owned();
             print_error(&format!(
@@ -167,6 +173,7 @@ impl Session {
                  and ends the hold. `repair release {name}` only ends it."
             ));
         }
+
         if self.leaves_work(&error) {
             self.print_way_forward();
         } else {

@@ -41,12 +41,14 @@ impl Session {
 
     /// Polls until a node replies.
     pub(crate) async fn reach_cluster(&mut self) -> Result<Arc<ClusterView>> {
-        let (end, mut progress) = (Instant::now() + NODE_WAIT, Progress::new(self.terminal));
+        let end = Instant::now() + NODE_WAIT;
+        let mut progress = Progress::new(self.terminal);
         loop {
             let view = self.look().await;
             if view.has_reply() || view.members.iter().any(|member| member.info().is_some()) {
                 return Ok(view);
             }
+
             if let Some(seed) = view.failed_seeds.iter().find(|seed| is_about_login(&seed.error)) {
                 return Err(RepairError::from_query(&seed.target, seed.error.clone()));
             }
@@ -59,6 +61,7 @@ impl Session {
                 let advice = advice.map(|text| format!("\nTo connect, {text}")).unwrap_or_default();
                 return Err(RepairError::Unreachable(join_first(errors, 3) + &advice));
             }
+
             progress.report(|| "Waiting for a node to reply.".to_owned());
             sleep(PAUSE).await;
         }
@@ -82,7 +85,8 @@ impl Session {
         pause: Duration,
         mut find: impl FnMut(&ClusterView) -> Option<T>,
     ) -> Option<T> {
-        let (end, mut progress) = (Instant::now() + limit, Progress::new(self.terminal));
+        let end = Instant::now() + limit;
+        let mut progress = Progress::new(self.terminal);
         loop {
             let found = find(&*self.look().await);
             if found.is_some() || Instant::now() >= end {
@@ -110,11 +114,13 @@ impl Session {
                 }
                 Err(error) => return Err(error),
             };
+
             let view = Arc::clone(&self.view);
             let member = view.member(id);
             if member.is_some_and(|member| member.is_up() && !member.is_loading()) {
                 return Ok(id);
             }
+
             let reason = member.and_then(Member::query_error).cloned();
             if reason.as_ref().is_some_and(is_about_login)
                 || !wait.goes_on(name, member.and_then(Member::info)).await
@@ -206,7 +212,8 @@ impl LoadingWait {
     async fn goes_on(&mut self, name: &str, info: Option<&Info>) -> bool {
         let loaded_bytes = info.and_then(|info| info.unsigned("loading_loaded_bytes"));
         if loaded_bytes > self.loaded_bytes {
-            (self.end, self.loaded_bytes) = (Instant::now() + NODE_WAIT, loaded_bytes);
+            self.end = Instant::now() + NODE_WAIT;
+            self.loaded_bytes = loaded_bytes;
         }
         self.progress.report(|| match loaded_bytes {
             Some(bytes) => format!("{name} has loaded {}.", format_bytes(bytes)),

@@ -15,7 +15,7 @@ const FAILURE: &str = "Not all nodes accept the new owner. Compare CLUSTER NODES
 
 pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()> {
     let is_dissolved = session.view.members.len() <= 1 && arguments.from.is_none();
-    if let Some(target) = arguments.to.as_deref().and_then(parse_target).filter(|_| is_dissolved) {
+    if is_dissolved && let Some(target) = arguments.to.as_deref().and_then(parse_target) {
         let info = session.wait_for_server(&target, true).await?.read_info().await?;
         let has_ranges = Feature::SlotRanges.is_in(&info) != Some(false);
         if read_server(session, &target).await?.rows.len() == 1 {
@@ -25,6 +25,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()>
             return run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await;
         }
     }
+
     let mut request =
         Request { slots: arguments.slots.clone(), is_gone: arguments.owner_is_gone, ..Request::default() };
     if let Some(name) = &arguments.to {
@@ -38,6 +39,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()>
             Err(error) => return Err(error),
         };
     }
+
     let decide = async |session: &Session| {
         let heir = request.to.and_then(|id| session.view.member(id));
         let is_given = heir.is_some_and(|heir| request.slots.difference(&heir.slots).is_empty());

@@ -42,11 +42,13 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         };
         return run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await;
     };
+
     let target = session.wait_for_node(name).await?;
     let mut server = session.connect_to(owner).await?;
     let info = server.read_info().await?;
     let origin = session.read_origin(&mut server, &info).await?;
     session.open_backup(&owner.to_string(), &origin);
+
     // Only a second poll has the shard ids, which show the successor of a failed node.
     session.reach_cluster().await?;
     let announce = async |session: &Session| match decide_move(&session.view, owner, target) {
@@ -58,6 +60,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         other => Ok(other),
     };
     let Some(plan) = agree(session, &announce).await? else { return Ok(()) };
+
     // An owner that gives away its last slot becomes a replica.
     let keeps_role =
         session.view.member(owner).is_some_and(|owner| !owner.slots.difference(&plan.terms).is_empty());
@@ -67,6 +70,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
     session
         .watch_as_announced(&find_target(&session.view, &target.to_string())?, Reliance::RoleAndKeys)
         .await?;
+
     if !plan.terms.is_empty() {
         // The printed plan also has the commands with placeholders.
         let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;
@@ -77,6 +81,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         move_slots(session, Migration::open(session, owner, target).await?, &plan.terms, target).await?;
         session.look().await;
     }
+
     let decide = async |session: &Session| Ok(decide_move(&session.view, owner, target));
     let attempts = Attempts { interval: REPEAT, limit: session.gossip_wait(), failure: FAILURE };
     carry_out(session, &Plan { terms: SlotSet::new(), ..plan }, attempts, &decide).await
@@ -92,18 +97,23 @@ async fn describe_keys(
     let mut migration = Migration::open(session, owner, target).await?;
     let migrate = migration.describe();
     migration.owner.check_permission(&migrate.words).await?;
-    let (mut keys, mut bytes, mut huge) = (0u64, 0, Vec::new());
+
+    let mut keys = 0u64;
+    let mut bytes = 0;
+    let mut huge = Vec::new();
     for database in list_databases(&migration.info) {
         migration.select(database).await?;
         for slot in plan.terms.iter() {
             for (key, size) in migration.measure_keys(slot).await? {
-                (keys, bytes) = (keys + 1, bytes + size);
-                huge.extend(
-                    (size >= HUGE_KEY).then(|| format!("{} ({})", quote_key(&key), format_bytes(size))),
-                );
+                keys += 1;
+                bytes += size;
+                if size >= HUGE_KEY {
+                    huge.push(format!("{} ({})", quote_key(&key), format_bytes(size)));
+                }
             }
         }
     }
+
     plan.summary += &format!(" Keys to move: {keys} ({}).", format_bytes(bytes));
     plan.commands.push(migrate);
     for server in [&migration.target, &migration.owner] {
@@ -111,6 +121,7 @@ async fn describe_keys(
     }
     plan.summary +=
         " A key on both nodes keeps the value of the owner, and the other value is saved to a file first.";
+
     if !huge.is_empty() {
         plan.cautions
             .push(format!("Both nodes serve no client while a huge key moves: {}.", list_nodes(huge)));
@@ -120,9 +131,10 @@ async fn describe_keys(
         Some(Overflow::Harmful(text)) => plan.risks.push(text),
         None => {}
     }
+
     if keys > 0 && !session.has_backup() {
-        let (target, replicas) =
-            (&migration.target.target.clone(), Replicas::find(session, &mut migration.target).await?);
+        let target = &migration.target.target.clone();
+        let replicas = Replicas::find(session, &mut migration.target).await?;
         let endangered = if replicas.is_empty() { keys } else { keys.min(BATCH_KEYS as u64) };
         plan.cautions.push(format!(
             "No file can be written here, so up to {} are lost if {target} fails meanwhile.",
@@ -139,7 +151,8 @@ async fn move_slots(
     slots: &SlotSet,
     target: NodeId,
 ) -> Result<()> {
-    let (databases, mut doubles) = (list_databases(&migration.info), Doubles::new());
+    let databases = list_databases(&migration.info);
+    let mut doubles = Doubles::new();
     for database in &databases {
         migration.select(*database).await?;
         for slot in slots.iter() {
@@ -149,10 +162,13 @@ async fn move_slots(
     if doubles.values().any(|keys| !keys.is_empty()) {
         save_doubles(session, &mut migration, &doubles, target).await?;
     }
+
     let mut replicas = Replicas::find(session, &mut migration.target).await?;
     // A replica that lags shows before the first key is deleted.
     replicas.require_copies(session).await?;
-    let (mut moved, mut progress) = (0, Progress::new(session.terminal));
+
+    let mut moved = 0;
+    let mut progress = Progress::new(session.terminal);
     for slot in slots.iter() {
         for (database, doubles) in &doubles {
             migration.select(*database).await?;
@@ -162,9 +178,11 @@ async fn move_slots(
                 let batch = migration.choose_batch(rest, doubles);
                 move_batch(session, &mut migration, &mut replicas, batch, doubles.contains(&batch[0].0))
                     .await?;
-                (rest, moved) = (&rest[batch.len()..], moved + batch.len());
+                rest = &rest[batch.len()..];
+                moved += batch.len();
                 progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
+
             // The owner deletes the keys that it has in a slot when it learns that the slot has moved.
             if !list_keys(&mut migration.owner, slot).await?.is_empty() {
                 return Err(RepairError::Failed(format!(
@@ -173,6 +191,7 @@ async fn move_slots(
                 )));
             }
         }
+
         let words = ["CLUSTER", "SETSLOT", &slot.to_string(), "NODE", &target.to_string()];
         migration.target.call(&words).await?;
         // An owner that has lost its last slot is a replica by now, and refuses this. The next poll shows the result.
@@ -181,6 +200,7 @@ async fn move_slots(
             Err(error) => return Err(error),
         }
     }
+
     session.print(format!("Moved {}.", format_keys(moved as u64)));
     Ok(())
 }
@@ -200,6 +220,7 @@ async fn move_batch(
             Err(error) => return Err(error),
         }
     }
+
     // A restore of the backup overwrites no old value. So the replicas must have the new one while the owner still does.
     let passes: &[&[&str]] = if replaces { &[&["COPY", "REPLACE"], &["REPLACE"]] } else { &[&[]] };
     for options in passes {
@@ -229,6 +250,7 @@ async fn save_doubles(
     let info = migration.target.read_info().await?;
     let origin = session.read_origin(&mut migration.target, &info).await?;
     migration.target.patience = LONG_REPLY_TIMEOUT;
+
     for (database, names) in doubles {
         migration.select(*database).await?;
         // One at a time: a key is usually on both nodes because it was too large for MIGRATE.

@@ -21,7 +21,8 @@ use rce_diagnosis::operations::topology::{forget, meet, resync};
 const BAN_WAIT: Duration = Duration::from_secs(70);
 
 pub(crate) async fn run_forget(session: &mut Session, arguments: &Forget) -> Result<()> {
-    let (on, mut ids) = (wait_for_nodes(session, &arguments.on).await?, Vec::new());
+    let on = wait_for_nodes(session, &arguments.on).await?;
+    let mut ids = Vec::new();
     for name in &arguments.nodes {
         match find_absent(session, name).await {
             Ok(id) => ids.push(id),
@@ -31,6 +32,7 @@ pub(crate) async fn run_forget(session: &mut Session, arguments: &Forget) -> Res
             Err(error) => return Err(error),
         }
     }
+
     if ids.is_empty() {
         return Ok(());
     }
@@ -44,25 +46,33 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
     for name in &arguments.nodes {
         targets.push(find_target(&session.view, name)?);
     }
+
     for target in [&guide].into_iter().chain(&targets) {
         session.wait_for_server(target, true).await?;
     }
     session.look().await;
+
     let decide = async |session: &Session| {
-        let (guide, mut nodes, mut filled) = (read_server(session, &guide).await?, Vec::new(), Vec::new());
+        let guide = read_server(session, &guide).await?;
+        let mut nodes = Vec::new();
+        let mut filled = Vec::new();
         for target in &targets {
             nodes.push(read_server(session, target).await?);
         }
         if !arguments.as_replica {
             return Ok(meet::decide(&session.view, &guide, &nodes));
         }
+
         for node in &nodes {
             let keyspace = session.connect(&node.target).await?.call_for_text(&["INFO", "keyspace"]).await?;
-            filled.extend(keyspace.contains(":keys=").then_some(node.id));
+            if keyspace.contains(":keys=") {
+                filled.push(node.id);
+            }
         }
         Ok(meet::decide_as_replicas(&session.view, &guide, &nodes, &filled))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+
     for target in &targets {
         session.watch_as_announced(target, Reliance::Process).await?;
     }
@@ -72,6 +82,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
             if arguments.as_replica { Reliance::RoleAndKeys } else { Reliance::Process },
         )
         .await?;
+
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
     // Since Redis 7.2, the next ping of any peer can bring a ban back. Each peer pings within half of the node timeout.
     let table = read_server(session, &guide).await?.rows;
@@ -83,13 +94,20 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
     // In any case one more poll follows, which shows the replicas that still call an old address.
     let ping_time = Duration::from_secs_f64(session.view.node_timeout() / 2.0 + 1.0);
     let proof = if targets.iter().any(is_new) { ping_time } else { PAUSE };
+
     let met_at = Cell::new(None);
     let decide_lastingly = async |session: &Session| {
         let decision = decide(session).await?;
-        met_at.set(matches!(decision, Err(Stop::Done(_))).then(|| met_at.get().unwrap_or_else(Instant::now)));
+        if !matches!(decision, Err(Stop::Done(_))) {
+            met_at.set(None);
+        } else if met_at.get().is_none() {
+            met_at.set(Some(Instant::now()));
+        }
+
         let is_recent = met_at.get().is_some_and(|at| at.elapsed() < proof);
         Ok(if is_recent { Err(Stop::Wait(failure.to_owned())) } else { decision })
     };
+
     carry_out(
         session,
         &plan,
@@ -102,6 +120,7 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
 pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
     let target = find_target(&session.view, &id.to_string())?;
+
     let decide = async |session: &Session| {
         let mut plan = match resync::decide(&session.view, id) {
             Ok(plan) => plan,
@@ -118,13 +137,16 @@ pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Res
     let [reset, meet, replicate] = &plan.commands[..] else {
         return Err(RepairError::refuse("The plan is incomplete."));
     };
+
     let mut server = session.connect(&target).await?;
     for command in [meet, replicate] {
         server.check_permission(&command.words).await?;
     }
+
     let primary = find_target(&session.view, &plan.terms.to_string())?;
     session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
     session.watch_as_announced(&target, Reliance::Process).await?;
+
     // Once the node is reset, the call itself would be refused.
     let guide = session
         .view
@@ -135,12 +157,14 @@ pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Res
         Operation::Meet(Meet { guide, nodes: vec![arguments.node.clone()], as_replica: true }),
         Operation::Wait(Wait { node: arguments.node.clone(), old_process: None }),
     ]);
+
     let earlier = session.count_undo();
     session.add_undo(&target, &Vec::from_iter(replicate.words.iter().map(String::as_str)));
     // Deleting many keys takes long. Both commands go out together, so that an interruption leaves the node in the cluster.
     server.patience = LONG_REPLY_TIMEOUT;
     session.has_changed = true;
     server.call_all(&[&reset.words, &meet.words]).await?;
+
     let knows_primary = |view: &ClusterView| {
         view.member(id)?.row_of(plan.terms).filter(|row| row.is_voting_primary()).map(drop)
     };

@@ -41,20 +41,22 @@ pub(super) struct Migration {
 
 impl Migration {
     pub(super) async fn open(session: &Session, owner_id: NodeId, target_id: NodeId) -> Result<Self> {
-        let (mut owner, mut target) =
-            (session.connect_to(owner_id).await?, session.connect_to(target_id).await?);
+        let mut owner = session.connect_to(owner_id).await?;
+        let mut target = session.connect_to(target_id).await?;
         let member = session.view.member(owner_id);
         let listed = member.and_then(|owner| owner.row_of(target_id)?.address.clone());
         let mut address = listed.ok_or_else(|| {
             RepairError::refuse(format!("{} has no address for {}.", owner.target, target.target))
         })?;
+
         let uses_tls = owner.read_setting("tls-cluster").await?.as_deref() == Some("yes");
         if uses_tls != session.view.facts.uses_tls {
             address.port = read_port(&mut target, uses_tls).await?;
         }
         let login = find_login(session, &mut target).await?;
 
-        let (timeout, info) = (compute_migrate_timeout(&session.view), owner.read_info().await?);
+        let timeout = compute_migrate_timeout(&session.view);
+        let info = owner.read_info().await?;
         owner.patience += timeout;
         Ok(Self { owner, target, address, timeout, info, database: 0, login })
     }
@@ -94,7 +96,8 @@ impl Migration {
         doubles: &BTreeSet<Key>,
     ) -> &'a [(Key, u64)] {
         let replaces = keys.first().is_some_and(|(key, _)| doubles.contains(key));
-        let (limit, mut bytes) = (choose_batch_bytes(&self.info), 0);
+        let limit = choose_batch_bytes(&self.info);
+        let mut bytes = 0;
         let fitting = keys.iter().take(BATCH_KEYS).take_while(|(key, size)| {
             bytes += size;
             bytes <= limit && doubles.contains(key) == replaces
@@ -124,19 +127,17 @@ impl Migration {
     /// Sends `MIGRATE` for these keys, with options such as `REPLACE`.
     pub(super) async fn send_batch(&mut self, keys: &[(Key, u64)], options: &[&str]) -> Result<()> {
         let usual = self.allow_time(keys);
-        let [port, database, timeout] =
-            [self.address.port.into(), self.database.into(), self.timeout.as_millis()]
-                .map(|number: u128| number.to_string());
+        let port = self.address.port.to_string();
+        let database = self.database.to_string();
+        let timeout = self.timeout.as_millis().to_string();
+
         let mut words =
             Vec::from(["MIGRATE", &self.address.host, &port, "", &database, &timeout].map(str::as_bytes));
         words.extend(options.iter().map(|option| option.as_bytes()));
-        words.extend(
-            self.login
-                .iter()
-                .map(Vec::as_slice)
-                .chain([&b"KEYS"[..]])
-                .chain(keys.iter().map(|(key, _)| &key[..])),
-        );
+        words.extend(self.login.iter().map(Vec::as_slice));
+        words.push(b"KEYS");
+        words.extend(keys.iter().map(|(key, _)| &key[..]));
+
         self.owner.call(&words).await?;
         self.owner.patience = usual;
         Ok(())

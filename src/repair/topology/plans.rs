@@ -54,6 +54,7 @@ pub(super) async fn agree<T: PartialEq>(
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<Option<Plan<T>>> {
     let Some(plan) = wait_for_plan(session, decide).await? else { return Ok(None) };
+
     let samples = plan
         .commands
         .iter()
@@ -61,10 +62,12 @@ pub(super) async fn agree<T: PartialEq>(
     for command in samples.take(PRINTED_COMMANDS) {
         session.connect(&command.target).await?.check_permission(&command.words).await?;
     }
+
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
     if !session.confirm(&plan.announce(limit)).await? {
         return Ok(Some(plan));
     }
+
     session.reach_cluster().await?;
     match wait_for_plan(session, decide).await? {
         Some(new) if new.terms != plan.terms => Err(RepairError::refuse(CHANGED)),
@@ -89,7 +92,9 @@ async fn wait_for_plan<T>(
     session: &mut Session,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<Option<Plan<T>>> {
-    let (limit, start, mut printed) = (session.gossip_wait(), Instant::now(), None);
+    let limit = session.gossip_wait();
+    let start = Instant::now();
+    let mut printed = None;
     loop {
         match decide(session).await? {
             Ok(plan) => return Ok(Some(plan)),
@@ -106,6 +111,7 @@ async fn wait_for_plan<T>(
             }
             Err(Stop::Wait(text) | Stop::Refuse(text)) => return Err(RepairError::refuse(text)),
         }
+
         sleep(PAUSE).await;
         session.reach_cluster().await?;
     }
@@ -146,10 +152,15 @@ pub(super) async fn carry_out<T: PartialEq>(
     attempts: Attempts<'_>,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<()> {
-    let (start, mut progress) = (Instant::now(), Progress::new(session.terminal));
-    let (mut sent_at, mut obstacles, mut errors) = (None, 0, 0);
+    let start = Instant::now();
+    let mut progress = Progress::new(session.terminal);
+    let mut sent_at = None;
+    let mut obstacles = 0;
+    let mut errors = 0;
+
     loop {
-        let (mut reason, mut obstacle) = (attempts.failure.to_owned(), None);
+        let mut reason = attempts.failure.to_owned();
+        let mut obstacle = None;
         match decide(session).await? {
             Ok(new) if new.terms != plan.terms => obstacle = Some(CHANGED.to_owned()),
             Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {
@@ -170,10 +181,12 @@ pub(super) async fn carry_out<T: PartialEq>(
             Err(Stop::Wait(text)) => reason = text,
             Err(Stop::Refuse(text)) => obstacle = Some(text),
         }
+
         obstacles = if obstacle.is_some() { obstacles + 1 } else { 0 };
         if obstacles == CONFIRMATIONS || start.elapsed() >= attempts.limit {
             return Err(RepairError::Failed(obstacle.unwrap_or(reason)));
         }
+
         let left = attempts.limit.saturating_sub(start.elapsed()).as_secs_f64().ceil();
         progress.report(|| format!("Waiting for the result, up to {}.", format_seconds(left)));
         sleep(PAUSE).await;

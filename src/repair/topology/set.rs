@@ -13,32 +13,38 @@ use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop, list_nodes};
 use rce_diagnosis::operations::topology::set::{decide, is_secret};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
-    let (name, value) = (&arguments.name.to_ascii_lowercase(), &arguments.value);
+    let name = &arguments.name.to_ascii_lowercase();
+    let value = &arguments.value;
     if is_secret(name) {
         return Err(RepairError::Invalid(format!(
             "{name} is a password, and no password is an argument. Use redis-cli -x."
         )));
     }
+
     let named = wait_for_nodes(session, &arguments.nodes).await?;
     let decide = async |session: &Session| {
         let mut plan = match decide(&session.view, name, value, &named) {
             Ok(plan) => plan,
             stop => return Ok(stop),
         };
+
         let old = read_values(session, name, &plan.commands).await?;
         if old.keys().all(|old| old == value) {
-            let done = [describe_values(name, &old)]
-                .into_iter()
-                .chain(plan.cautions.into_iter().filter(|_| named.is_empty()));
-            return Ok(Err(Stop::Done(Vec::from_iter(done).join(" "))));
+            let mut sentences = vec![describe_values(name, &old)];
+            if named.is_empty() {
+                sentences.extend(plan.cautions);
+            }
+            return Ok(Err(Stop::Done(sentences.join(" "))));
         }
         plan.summary += &format!(" Now {}", describe_values("it", &old));
         Ok(Ok(plan))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+
     watch_receivers(session, &plan.commands, Reliance::Process).await?;
     session.set_failure_note("set", Some("Some nodes may have the new value already.".to_owned()));
     send_to_each(session, &plan.commands).await?;
+
     let new = read_values(session, name, &plan.commands).await?;
     // A server shows a size in bytes, and a list in full. It shows a switch or a number as it was given.
     let is_plain = |text: &str| {

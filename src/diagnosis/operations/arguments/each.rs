@@ -18,6 +18,7 @@ impl Repair {
         if !self.each {
             return Ok(vec![self.clone()]);
         }
+
         let arguments = self.operation.list_varying();
         let lists = arguments.iter().map(|argument| argument.split(SEPARATOR).collect_vec()).collect_vec();
         let Some(count) = lists.iter().map(Vec::len).max() else {
@@ -26,8 +27,11 @@ impl Repair {
         if count > MAX_CALLS {
             return Err(format!("--each has {count} nodes, and takes at most {MAX_CALLS}."));
         }
+
         for list in &lists {
-            list.iter().try_for_each(|value| parse_source(value).map(drop))?;
+            for value in list {
+                parse_source(value)?;
+            }
             if list.iter().any(|value| ["", "-"].contains(value)) {
                 return Err("With --each, no value may be empty or -.".to_owned());
             }
@@ -38,6 +42,7 @@ impl Repair {
                 ));
             }
         }
+
         let mut calls = Vec::new();
         for index in 0..count {
             let call = self.with_varying(lists.iter().map(|list| list[index % list.len()].to_owned()));
@@ -45,6 +50,7 @@ impl Repair {
                 calls.push(call);
             }
         }
+
         // A node whose shard is not known rejoins at each possible primary, and only one of these calls saves it.
         let files =
             calls.iter().filter_map(|call| Some((call.operation.find_written_file()?, call.name_subject())));
@@ -95,7 +101,8 @@ impl Repair {
 
     /// A single call with other nodes and files. Those for which no value is left are empty.
     fn with_varying(&self, values: impl IntoIterator<Item = String>) -> Self {
-        let (mut call, mut values) = (Self { each: false, ..self.clone() }, values.into_iter());
+        let mut call = Self { each: false, ..self.clone() };
+        let mut values = values.into_iter();
         let (names, file) = call.operation.borrow_varying();
         for name in names {
             *name = values.next().unwrap_or_default();

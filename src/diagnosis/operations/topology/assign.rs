@@ -52,6 +52,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
         )));
     }
     require_connected(view, heir)?;
+
     let missing = slots.difference(&heir.slots);
     let mut rivals = view.node_tables.iter().flat_map(|reported| &reported.table.rows);
     let is_contested = rivals.any(|row| row.id != heir.id && !row.slots.is_disjoint(&slots));
@@ -62,6 +63,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
             Err(_) => {}
         }
     }
+
     let mut cautions = Vec::new();
     if let Some(owner) = request.from.and_then(|id| view.member(id)) {
         require_abandoned(view, owner, request.is_gone)?;
@@ -89,11 +91,15 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
 
     let rows = heir.cluster_nodes().into_iter().flat_map(|reply| &reply.table.rows);
     let listed = SlotSet::union_of(rows.map(|row| &row.slots)).intersection(&missing);
-    let (mut commands, has_ranges) = (Vec::new(), heir.has_feature(Feature::SlotRanges) != Some(false));
+    let mut commands = Vec::new();
+    let has_ranges = heir.has_feature(Feature::SlotRanges) != Some(false);
     commands.extend(write_slot_command(target, "DELSLOTS", &listed, has_ranges));
     commands.extend(write_slot_command(target, "ADDSLOTS", &missing, has_ranges));
     // The other nodes accept a claim on the slots of another node only with a higher epoch.
-    commands.extend(is_contested.then(|| NodeCommand::new(target, "CLUSTER BUMPEPOCH")));
+    if is_contested {
+        commands.push(NodeCommand::new(target, "CLUSTER BUMPEPOCH"));
+    }
+
     let summary = format!("{heir} gets {} ({slots}).", format_count(slots.len(), "slot"));
     Ok(Plan { cautions, ..Plan::new(summary, commands, heir.id) })
 }
@@ -111,8 +117,10 @@ pub fn decide_alone(node: &Server, slots: &SlotSet, has_ranges: bool) -> Decisio
 
 /// The requested slots, without those that a working primary has taken over from `--from`.
 fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, Stop> {
-    let (mut wanted, mut serving) = (request.slots.clone(), Vec::new());
+    let mut wanted = request.slots.clone();
+    let mut serving = Vec::new();
     let from = request.from.map(|id| find_member(view, id)).transpose()?;
+
     for owner in view.owners().filter(|it| Some(it.id) != request.to && !it.slots.is_disjoint(&request.slots))
     {
         let taken = owner.slots.intersection(&request.slots);
@@ -131,6 +139,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
             )));
         }
     }
+
     if wanted.is_empty() {
         for owner in &serving {
             require_agreement(view, owner, &owner.slots.intersection(&request.slots))?;
@@ -156,10 +165,14 @@ fn choose_heir(
     // A replica that takes over in a shard without slots claims only those of its keys.
     let has_begun = named.is_some_and(|heir| heir.was_promoted() && !heir.slots.is_disjoint(slots));
     let slots = &named.map_or_else(|| slots.clone(), |heir| slots.difference(&heir.slots));
-    if let Some(heir) = named.filter(|_| slots.is_empty()) {
+    if let Some(heir) = named
+        && slots.is_empty()
+    {
         return Ok(heir.id);
     }
-    let (mut showing, mut hiding) = (Vec::new(), Vec::new());
+
+    let mut showing = Vec::new();
+    let mut hiding = Vec::new();
     for member in view.members.iter().filter(|member| Some(member.id) != request.from) {
         match census.get(&member.id) {
             Some(places) if !places.slots.is_disjoint(slots) => showing.push(member),
@@ -167,12 +180,14 @@ fn choose_heir(
             _ => {}
         }
     }
+
     // The slots of hidden keys are not known. They count against a node only if that node has no keys itself.
     let has_keys = |id| showing.iter().chain(&hiding).any(|member| member.id == id);
     if !has_begun && !request.to.is_some_and(has_keys) {
         require_no_stray_replica(view)?;
         showing.append(&mut hiding);
     }
+
     // A slot in which several nodes have keys can go to only one of them.
     let shared = request.to.and_then(|id| census.get(&id)).map(|places| &places.slots);
     let has_only_shared = |member: &Member| {
@@ -180,6 +195,7 @@ fn choose_heir(
         !own.is_empty() && shared.is_some_and(|shared| own.difference(shared).is_empty())
     };
     showing.retain(|member| Some(member.id) != request.to && !has_only_shared(member));
+
     let refusal = match (request.to, &showing[..]) {
         (Some(id), []) => return Ok(id),
         (None, [only]) => return Ok(only.id),
@@ -199,8 +215,9 @@ fn choose_heir(
 
 /// Succeeds unless a replica has keys in a shard that has neither slots nor a primary that replies.
 fn require_no_stray_replica(view: &ClusterView) -> Result<(), Stop> {
-    for replica in view.members.iter().filter(|member| !member.is_primary() && member.keys() > Some(0)) {
-        if !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots()) {
+    for replica in view.members.iter().filter(|member| !member.is_primary()) {
+        let has_keys = replica.keys().is_some_and(|keys| keys > 0);
+        if has_keys && !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots()) {
             return Err(Stop::Refuse(format!(
                 "The replica {replica} may have the keys of these slots. Run `repair promote {replica} --without-election` first."
             )));
@@ -213,7 +230,9 @@ fn require_abandoned(view: &ClusterView, owner: &Member, is_gone: bool) -> Resul
     if !owner.owns_slots() {
         return Ok(());
     }
-    if let Some(replica) = list_replicas(view, owner).find(|it| it.keys() > Some(0) || it.is_loading()) {
+    let may_have_keys =
+        |replica: &&Member| replica.keys().is_some_and(|keys| keys > 0) || replica.is_loading();
+    if let Some(replica) = list_replicas(view, owner).find(may_have_keys) {
         return Err(Stop::Refuse(format!(
             "The replica {replica} has keys of {owner}. Run `repair promote {replica} --replaces {owner}` instead."
         )));
@@ -223,9 +242,14 @@ fn require_abandoned(view: &ClusterView, owner: &Member, is_gone: bool) -> Resul
 
 /// Writes `CLUSTER ADDSLOTS` or `CLUSTER DELSLOTS`, with ranges if the server takes them. `None` without slots.
 fn write_slot_command(target: &Target, name: &str, slots: &SlotSet, has_ranges: bool) -> Option<NodeCommand> {
-    let line = match has_ranges {
-        true => format!("CLUSTER {name}RANGE {}", slots.to_range_arguments()),
-        false => format!("CLUSTER {name} {}", slots.iter().join(" ")),
+    if slots.is_empty() {
+        return None;
+    }
+
+    let line = if has_ranges {
+        format!("CLUSTER {name}RANGE {}", slots.to_range_arguments())
+    } else {
+        format!("CLUSTER {name} {}", slots.iter().join(" "))
     };
-    (!slots.is_empty()).then(|| NodeCommand::new(target, &line))
+    Some(NodeCommand::new(target, &line))
 }

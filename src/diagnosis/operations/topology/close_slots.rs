@@ -20,7 +20,11 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
 
 /// What would happen to a target that has no room for keys which take so many bytes on the owner.
 pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Overflow> {
-    let memory = MemoryUse::from_member(view, target).filter(|_| bytes > 0)?;
+    if bytes == 0 {
+        return None;
+    }
+
+    let memory = MemoryUse::from_member(view, target)?;
     (memory.measure_room()? < bytes).then_some(Overflow::from_info(target, memory, target.info()?))
 }
 
@@ -47,7 +51,13 @@ fn find_primary(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
 /// The primary that stands for the node in a mark. After a failover, a mark still names the former primary of the shard.
 fn find_receiver(view: &ClusterView, peer: NodeId) -> Option<&Member> {
     let peer = view.member(peer)?;
-    view.primary_of(peer).or_else(|| view.find_successor(peer).filter(|_| !peer.is_up())).or(Some(peer))
+    if let Some(primary) = view.primary_of(peer) {
+        return Some(primary);
+    }
+    if peer.is_up() {
+        return Some(peer);
+    }
+    Some(view.find_successor(peer).unwrap_or(peer))
 }
 
 fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> {
@@ -69,6 +79,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     if owner == target {
         return Err(Stop::Refuse("The owner and the target are the same node.".to_owned()));
     }
+
     let target = find_primary(view, target)?;
     let owner = match view.member(owner) {
         // A primary that has given away its last slot follows the target.
@@ -77,6 +88,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         }
         _ => find_primary(view, owner)?,
     };
+
     let is_for_target = |peer| find_receiver(view, peer).is_some_and(|it| it.shard == target.shard);
     let leaving =
         list_marks(owner).filter(|it| it.direction == SlotDirection::Migrating && is_for_target(it.peer));
@@ -84,6 +96,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     let open = SlotSet::from_slots(leaving.chain(arriving).map(|mark| mark.slot));
     let arrived = open.intersection(&target.slots);
     let moving = open.intersection(&owner.slots).difference(&arrived);
+
     if moving.is_empty() && arrived.is_empty() {
         if list_marks(owner).any(|mark| mark.peer == target.id)
             || list_marks(target).any(|mark| mark.peer == owner.id)
@@ -95,12 +108,14 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         require_agreement(view, target, &target.slots)?;
         return Err(Stop::Done(format!("No slot is open between {owner} and {target}.")));
     }
+
     let mut commands = clear_third_nodes(view, [owner.id, target.id], &moving)?;
     if let Some(node) =
         [owner, target].into_iter().find(|node| !is_serving(node) && !lacks_only_hidden_owners(view, node))
     {
         return Err(Stop::Wait(format!("{node} reports that the cluster is down, so no key can move.")));
     }
+
     // With the id of the target, this command would make the owner delete its keys.
     for node in [target, owner] {
         for (slot, hidden) in find_hidden_owners(view, node) {
@@ -118,6 +133,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         commands.extend(write_setslot(target, slot, &format!("IMPORTING {}", owner.id)));
         commands.extend(write_setslot(owner, slot, &format!("MIGRATING {}", target.id)));
     }
+
     let open = moving.union(&arrived);
     let summary = format!("{target} gets {} ({open}) from {owner}.", format_count(open.len(), "slot"));
     let mut plan = Plan::new(summary, commands, moving);
@@ -167,8 +183,11 @@ pub fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<String> {
 /// Decides how to remove the marks of an owner that keeps its slots, and the marks that other nodes have for its slots.
 pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decision {
     let owner = find_primary(view, owner)?;
-    let (mut commands, mut cautions, mut open, mut replicas) =
-        (Vec::new(), Vec::new(), SlotSet::new(), Vec::new());
+
+    let mut commands = Vec::new();
+    let mut cautions = Vec::new();
+    let mut open = SlotSet::new();
+    let mut replicas = Vec::new();
     let mut risks = Vec::new();
     for node in &view.members {
         for mark in list_marks(node).filter(|mark| node.id == owner.id || owner.slots.contains(mark.slot)) {
@@ -176,21 +195,33 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
                 replicas.push(node);
                 break;
             }
+
             open.insert(mark.slot);
             commands.extend(write_setslot(node, mark.slot, "STABLE"));
             let peer = view.member(mark.peer).filter(|peer| peer.is_primary() && !peer.is_up());
-            if let Some(peer) = peer.filter(|_| mark.direction == SlotDirection::Migrating) {
+            if mark.direction == SlotDirection::Migrating
+                && let Some(peer) = peer
+            {
                 let text = format!("Keys that have moved to {peer} do not come back.");
-                // While it owns slots, it can return or be replaced, and then the migration can be finished.
-                *(if peer.owns_slots() { &mut risks } else { &mut cautions }) = vec![text];
+                // While the peer owns slots, it can return or be replaced, and then the migration can be finished.
+                if peer.owns_slots() {
+                    risks = vec![text];
+                } else {
+                    cautions = vec![text];
+                }
             }
         }
     }
+
     for node in view.primaries() {
         let foreign = open.difference(&node.slots);
         let is_importing = list_marks(node).any(|mark| foreign.contains(mark.slot));
         let is_named = list_marks(owner).any(|mark| mark.peer == node.id && foreign.contains(mark.slot));
-        let Some(places) = census.get(&node.id).filter(|_| is_importing || is_named) else { continue };
+        if !is_importing && !is_named {
+            continue;
+        }
+        let Some(places) = census.get(&node.id) else { continue };
+
         if !is_named && has_orphans_from_file(node) {
             cautions.push(format!(
                 "{node} keeps the keys of its file in these slots, where no client finds them."

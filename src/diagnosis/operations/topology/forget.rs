@@ -15,7 +15,10 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
     let forgotten = Vec::from_iter(ids.iter().filter_map(|id| view.member(*id)));
     let mut cautions = Vec::new();
     let viewers: Vec<&Member> = if on.is_empty() {
-        forgotten.iter().try_for_each(|node| require_unused(view, node))?;
+        for node in &forgotten {
+            require_unused(view, node)?;
+        }
+
         let others = view.members.iter().filter(|member| !ids.contains(&member.id));
         let (replying, silent): (Vec<_>, Vec<_>) = others.partition(|member| member.is_up());
         if !silent.is_empty() {
@@ -28,6 +31,7 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
     } else {
         on.iter().map(|id| Ok(find_replying(view, *id)?.0)).collect::<Result<_, Stop>>()?
     };
+
     let mut commands = Vec::new();
     for node in &forgotten {
         for viewer in viewers.iter().filter(|viewer| viewer.row_of(node.id).is_some()) {
@@ -40,15 +44,18 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
                 .extend(viewer.replies_at().map(|at| NodeCommand::new(at, "CLUSTER FORGET").with(node.id)));
         }
     }
+
     let mut risks = Vec::new();
     for owner in forgotten.iter().filter(|node| node.owns_slots()) {
         let slots = format_count(owner.slots.len(), "slot");
         let text = format!("The {slots} of {owner} then have no owner on {}.", list_nodes(&viewers));
-        match is_working(owner) && owner.has_its_address() && !is_separation(view, &forgotten, &viewers) {
-            true => risks.push(format!("{text} It works, and no other primary has its keys.")),
-            false => cautions.push(text),
+        if is_working(owner) && owner.has_its_address() && !is_separation(view, &forgotten, &viewers) {
+            risks.push(format!("{text} It works, and no other primary has its keys."));
+        } else {
+            cautions.push(text);
         }
     }
+
     let viewers = format_count(viewers.len(), "node");
     if commands.is_empty() {
         return Err(Stop::Done(format!("The entry is gone from the tables of {viewers}.")));
@@ -82,6 +89,7 @@ fn require_unused(view: &ClusterView, node: &Member) -> Result<(), Stop> {
             format_count(node.slots.len(), "slot")
         )));
     }
+
     require_gone(view, node, true, "")?;
     match view.followers(node.id).find(|replica| replica.is_up()) {
         // Just after a failover, the other replicas have not switched yet.

@@ -48,8 +48,8 @@ impl Server {
 
     /// Whether its table has another state of a peer than the poll, which is older.
     fn has_changed_since(&self, polled: &Member, peer: NodeId) -> bool {
-        let [now, before] = [self.row_of(peer), polled.row_of(peer)]
-            .map(|row| row.map(|row| (row.address.as_ref(), row.is_flagged())));
+        let now = self.row_of(peer).map(|row| (row.address.as_ref(), row.is_flagged()));
+        let before = polled.row_of(peer).map(|row| (row.address.as_ref(), row.is_flagged()));
         now != before || self.disconnected.contains(&peer) != polled.is_disconnected_from(peer)
     }
 
@@ -69,7 +69,10 @@ impl fmt::Display for Server {
 /// Decides how to introduce nodes to a guide. It is done when each node and the guide reach each other, and no replica calls an
 /// old address.
 pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision {
-    let (mut commands, mut unmet, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+    let mut commands = Vec::new();
+    let mut unmet = Vec::new();
+    let mut waiting = Vec::new();
+
     for node in nodes.iter().filter(|node| node.id != guide.id) {
         require_same_cluster(view, guide, node, nodes)?;
         if !guide.reaches(node) || !guide.lists_address_of(node) || node.row_of(guide.id).is_none() {
@@ -87,10 +90,13 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
                 .filter(|peer| peer.row_of(guide.id).is_some() && peer.row_of(node.id).is_none());
             let meets =
                 Vec::from_iter(peers.filter_map(Member::replies_at).map(|peer| node.write_meet(peer)));
-            waiting.extend(meets.first().map(|_| node));
+            if !meets.is_empty() {
+                waiting.push(node);
+            }
             commands.extend(meets);
         }
     }
+
     let find_named = |member: &Member| nodes.iter().chain([guide]).find(|node| node.id == member.id);
     let mut undecided = None;
     for replica in view.members.iter().filter(|member| member.link().is_some_and(|link| !link.up)) {
@@ -100,6 +106,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
         if find_named(replica).is_some_and(|server| server.has_changed_since(replica, primary.id)) {
             undecided = Some(replica);
         }
+
         let is_behind = calls_old_address(view, replica, primary);
         let is_joined = !unmet.is_empty() && find_named(replica).or(find_named(primary)).is_some();
         if (is_behind || is_joined) && find_key_shortage(primary, replica).is_some() && !primary.has_hold() {
@@ -107,16 +114,18 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
                 "{replica} would delete its keys to copy {primary}, which has far fewer. Run `repair hold {primary}` first."
             )));
         }
-        if let Some(target) = replica.replies_at().filter(|_| is_behind) {
+        if is_behind && let Some(target) = replica.replies_at() {
             commands.push(NodeCommand::new(target, "CLUSTER REPLICATE").with(primary.id));
         }
     }
+
     if commands.is_empty() {
         return Err(match undecided {
             Some(replica) => Stop::Wait(format!("{replica} has just found its primary.")),
             None => Stop::Done(format!("{guide} and {} reach each other.", list_nodes(nodes))),
         });
     }
+
     let summary = match unmet.into_iter().chain(waiting).collect::<Vec<_>>() {
         unmet if unmet.is_empty() => "Replicas call the new address of their primary.".to_owned(),
         unmet => format!(
@@ -124,6 +133,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             list_nodes(unmet)
         ),
     };
+
     let mut plan = Plan::new(summary, commands, ());
     for (loser, winner) in view.owners().filter_map(|node| Some((node, find_winner(view, node)?))) {
         let keys = loser.keys().map_or("keys".to_owned(), format_keys);
@@ -131,11 +141,11 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             "{loser} and {winner} claim the same slots. When they meet, {loser} deletes its {keys} there."
         );
         let is_named = find_named(loser).or(find_named(winner)).is_some();
-        match is_named && loser.keys() > Some(0) && !winner.has_hold() {
-            true => plan
-                .risks
-                .push(format!("{text} Run `repair save {loser} FILE` and `repair hold {winner}` first.")),
-            false => plan.cautions.push(text),
+        if is_named && loser.keys().is_some_and(|keys| keys > 0) && !winner.has_hold() {
+            plan.risks
+                .push(format!("{text} Run `repair save {loser} FILE` and `repair hold {winner}` first."));
+        } else {
+            plan.cautions.push(text);
         }
     }
     Ok(plan)
@@ -151,6 +161,7 @@ pub fn decide_as_replicas(
     if primary.row_of(primary.id).is_none_or(|row| row.primary.is_some()) {
         return Err(Stop::Refuse(format!("{primary} is no primary.")));
     }
+
     let mut commands = Vec::new();
     for node in nodes {
         match node.row_of(node.id) {
@@ -164,6 +175,7 @@ pub fn decide_as_replicas(
         }
         commands.push(NodeCommand::new(&node.target, "CLUSTER REPLICATE").with(primary.id));
     }
+
     let summary = format!("CLUSTER REPLICATE makes {} copy {primary}.", list_nodes(nodes));
     match decide(view, primary, nodes) {
         Ok(plan) => Ok(Plan { summary: format!("{} {summary}", plan.summary), ..plan }),
@@ -184,9 +196,10 @@ fn require_same_cluster(
 ) -> Result<(), Stop> {
     // A guide that is alone joins the cluster of the first node that has one.
     let cluster = nodes.iter().find(|it| guide.rows.len() == 1 && it.rows.len() > 1).unwrap_or(guide);
+
     // Nodes that have forgotten each other are still one cluster if each part has the slots that the other one lacks.
-    let [own_slots, other_slots] =
-        [node, cluster].map(|it| SlotSet::union_of(it.rows.iter().map(|row| &row.slots)));
+    let own_slots = SlotSet::union_of(node.rows.iter().map(|row| &row.slots));
+    let other_slots = SlotSet::union_of(cluster.rows.iter().map(|row| &row.slots));
     let is_missing_part = view.member(node.id).is_some()
         && !own_slots.is_empty()
         && !other_slots.is_empty()
@@ -197,7 +210,12 @@ fn require_same_cluster(
             "{node} belongs to another cluster than {cluster}. Meeting it would merge the two."
         )));
     }
-    let Some(own) = node.row_of(node.id).filter(|_| guide.row_of(node.id).is_none()) else { return Ok(()) };
+
+    if guide.row_of(node.id).is_some() {
+        return Ok(());
+    }
+
+    let Some(own) = node.row_of(node.id) else { return Ok(()) };
     let claims = guide.rows.iter().chain(nodes.iter().filter_map(|other| other.row_of(other.id)));
     match claims.filter(|row| row.id != node.id).find(|row| !row.slots.is_disjoint(&own.slots)) {
         Some(rival) => Err(Stop::Refuse(format!(

@@ -26,9 +26,14 @@ pub(super) fn judge_handover(
         Some(HandoverObstacle::NotReady(text) | HandoverObstacle::Harmful(text)) => plan.risks.push(text),
         None => {}
     }
+
     // The new primary would not hold back the sync.
-    let holder = primary.replies_at().filter(|_| primary.has_hold() && !node.has_hold());
-    plan.risks.extend(holder.and_then(|holder| describe_endangered_replica(view, holder)));
+    if primary.has_hold()
+        && !node.has_hold()
+        && let Some(holder) = primary.replies_at()
+    {
+        plan.risks.extend(describe_endangered_replica(view, holder));
+    }
     Ok(())
 }
 
@@ -46,6 +51,7 @@ pub(super) fn judge_replacement(
         _ => format!("Writes that only {primary} has are lost: it deletes its keys when it rejoins. {}", describe_copy(node)),
     });
     plan.cautions.extend(list_weaknesses(view, node).into_iter().map(|weakness| weakness.text));
+
     // While both receive writes, their offsets differ by chance.
     if primary.is_up() && primary.is_primary() && node.is_link_up() {
         return Ok(());
@@ -69,12 +75,14 @@ fn compare_with(
     if other.count_shard_keys().is_none_or(|keys| keys == 0) {
         return Ok(());
     }
+
     let behind = format!("{node} is behind the replica {other}, which would delete its later writes.");
     match compare_copies(other, node) {
         _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
             plan.risks.push(format!("{behind} Promote {other} instead."));
         }
-        Some(order) => plan.cautions.extend(order.is_gt().then_some(behind)),
+Some(order) if order.is_gt() => plan.cautions.push(behind),
+Some(_) => {}
         None => plan.cautions.push(format!(
             "The copies of {node} and {other} are not comparable, and the number of keys does not show which is newer. {} It deletes \
              them after the promotion: `repair save {other} FILE` keeps them.",
