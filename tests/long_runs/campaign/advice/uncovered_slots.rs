@@ -214,10 +214,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.cluster.start(&stage.replica);
+        set_saves_of_replicas(&stage, "3600 1");
         stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_fail:5461");
         std::thread::sleep(std::time::Duration::from_secs(15));
         assert!(stage.send(&stage.replica, "ROLE").starts_with("slave"), "the replica was elected");
-        stage.finish_with_takeover()
+        promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered slots_were_left_behind", |name| {
         let mut stage = Stage::new(name, in_memory());
