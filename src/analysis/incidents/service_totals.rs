@@ -11,7 +11,7 @@ use rce_cluster::model::gap_reason::{ByReason, GapReason};
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Slots times seconds.
+/// Time with and without service, in slots times seconds. An outage of 100 slots for 3 s counts as 300.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SlotSeconds {
     /// The slot seconds of which the exporter knows whether they were served.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct ClusterLabels {
     /// The team that gets its alerts.
     pub owner: Option<Arc<str>>,
-    /// Such as `production`.
+    /// The environment of the cluster, such as `production`.
     pub environment: Option<Arc<str>>,
 }
 

@@ -52,16 +52,19 @@ fn format_values(check: &Check, key: &str, clusters: &[ClusterValues<'_>]) -> St
             _ => format!("{value} ({names})"),
         }
     });
-    // An empty list is no link.
+
+    // Markdown does not read `[]` as a link, so an empty list needs no escapes.
     escape_markdown(&values.join(" or ")).replace(r"\[\]", "[]")
 }
 
 fn list_cells(check: &Check, clusters: &[ClusterValues<'_>]) -> [String; 5] {
     let values = |key| format_values(check, key, clusters);
+    let hold = values("hold");
+
     [
         format!("[{}](../runbooks/{code}.md)<br>`{code}`", alert_name(check), code = check.code),
         values("priority"),
-        Some(values("hold")).filter(|hold| hold != "0s").unwrap_or_else(|| "-".to_owned()),
+        if hold == "0s" { "-".to_owned() } else { hold },
         check.summary.to_owned(),
         check.limits.iter().map(|key| format!("`{key}` {}", values(key)).trim_end().to_owned()).join(", "),
     ]

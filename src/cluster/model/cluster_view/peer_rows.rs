@@ -10,12 +10,19 @@ use crate::model::cluster_nodes::{NodeId, NodeRow};
 /// Number of different rows about one node with which a further row is compared.
 const MAX_COMPARED: usize = 4;
 /// The position of a row that a table lacks.
-const MISSING: [u32; 2] = [u32::MAX; 2];
+const MISSING: RowPosition = RowPosition { table: u32::MAX, row: u32::MAX };
 
-/// For each member and then each table, the numbers of a table and of a row with the same content. Equal rows have the same position, so a
-/// search of all tables reads little memory.
+/// Where a row is stored: the index of its node table, and its index in that table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct RowPosition {
+    table: u32,
+    row: u32,
+}
+
+/// The position of the row about each member in each node table. Equal rows share one position, so a search of all tables reads
+/// little memory.
 #[derive(Clone, Debug, Default)]
-pub(super) struct RowIndex(Vec<[u32; 2]>);
+pub(super) struct RowIndex(Vec<RowPosition>);
 
 impl RowIndex {
     pub(super) fn from_view(view: &ClusterView) -> Self {
@@ -31,7 +38,9 @@ impl RowIndex {
                 .zip(0..)
                 .merge_join_by(&view.by_id, |(row, _), (id, _)| row.id.cmp(id));
             for ((row, line), (_, member)) in pairs.filter_map(itertools::EitherOrBoth::both) {
-                let mut position = [number as u32, line];
+                let mut position = RowPosition { table: number as u32, row: line };
+
+                // The row takes the position of an equal one. Otherwise it is remembered, while there is a free place.
                 match known[*member]
                     .iter_mut()
                     .find(|at| view.find_row_at(**at).is_none_or(|other| other == row))
@@ -48,7 +57,7 @@ impl RowIndex {
 }
 
 impl ClusterView {
-    fn find_row_at(&self, [table, row]: [u32; 2]) -> Option<&NodeRow> {
+    fn find_row_at(&self, RowPosition { table, row }: RowPosition) -> Option<&NodeRow> {
         self.node_tables.get(table as usize)?.table.rows.get(row as usize)
     }
 

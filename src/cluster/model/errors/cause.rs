@@ -120,8 +120,8 @@ impl ErrorCause {
             )
     }
 
-    /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. Not if that is out of date: then
-    /// no client accepts it.
+    /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. An expired certificate
+    /// does not count, because no client accepts it.
     pub fn is_tls_setup_failure(self) -> bool {
         matches!(
             self,

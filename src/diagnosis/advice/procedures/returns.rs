@@ -9,24 +9,34 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
 
+/// The argument are the nodes that the next step starts, reconnects or promotes.
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
-    let mut nodes = call.nodes(0);
-    // All running nodes learn of the change.
-    let running =
-        call.view.members.iter().filter(|node| node.has_failed_to_save() && !call.nodes(0).is_empty());
-    nodes.retain(|node| !node.has_failed_to_save() && call.has_role(node, role::FAILED_SAVE));
-    nodes.extend(running);
-    nodes.retain(|node| !call.progress.repaired.contains(&node.id));
+    let view = call.view;
+    let changed = call.nodes(0);
+    let is_repaired = |node: &Member| call.progress.repaired.contains(&node.id);
 
-    let is_unchecked = |node: &&Member| {
-        call.has_role(node, role::DOUBTFUL_DISK) && !call.progress.repaired.contains(&node.id)
-    };
-    let is_started = call.nodes(0).iter().any(is_unchecked);
-    let unchecked = call.view.members.iter().filter(|node| is_started && is_unchecked(node));
+    let mut failing = changed.clone();
+    failing.retain(|node| !node.has_failed_to_save() && call.has_role(node, role::FAILED_SAVE));
+    if !changed.is_empty() {
+        // Every running node writes its nodes.conf when the topology changes.
+        failing.extend(view.members.iter().filter(|node| node.has_failed_to_save()));
+    }
+    failing.retain(|node| !is_repaired(node));
 
-    let is_saved = |it| call.view.find_presence(it) == CutOff && !call.has_role(it, role::LOST_KEYS);
-    let roles = Finding::default().with_nodes(role::CUTOFF, nodes.iter().copied().filter(|it| is_saved(it)));
-    roles.with_nodes(role::FAILING, nodes).with_nodes(role::UNCHECKED, unchecked)
+    let is_unchecked = |node: &&Member| call.has_role(node, role::DOUBTFUL_DISK) && !is_repaired(node);
+    let mut unchecked = Vec::new();
+    if changed.iter().any(is_unchecked) {
+        unchecked.extend(view.members.iter().filter(is_unchecked));
+    }
+
+    // A node that has lost its keys must not save, because its old file may still have them.
+    let mut cut_off = failing.clone();
+    cut_off.retain(|node| view.find_presence(node) == CutOff && !call.has_role(node, role::LOST_KEYS));
+
+    Finding::default()
+        .with_nodes(role::CUTOFF, cut_off)
+        .with_nodes(role::FAILING, failing)
+        .with_nodes(role::UNCHECKED, unchecked)
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Finding {
@@ -112,8 +122,9 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         roles = roles.with_nodes(role, []);
     }
 
-    let [silent, stopped] = [Silent, Stopped]
-        .map(|it| call.nodes_that_are(&[it]).into_iter().filter(|node| !pods::can_replace(call, node)));
+    let can_return = |node: &&Member| !pods::can_replace(call, node);
+    let silent = call.nodes_that_are(&[Silent]).into_iter().filter(can_return);
+    let stopped = call.nodes_that_are(&[Stopped]).into_iter().filter(can_return);
     let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
     roles
         .with_nodes(role::RENEWED, list(&single, role::RENEWED))

@@ -48,6 +48,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let state = CheckState::combine(std::iter::once(state).chain(removed))
         .or_unknown(find_redirects_of_unknown_age(context))
         .or_unknown(find_refusals_of_unknown_age(context));
+
+    // Errors explain missing requests, so the minimum of the cluster counts only without other findings.
     match evaluate_minimum_of_cluster(context) {
         Some(missing) if state.findings().is_empty() && missing != Clear => missing,
         _ => state,
@@ -115,7 +117,7 @@ fn find_redirects_of_unknown_age(context: &Context<'_>) -> Option<String> {
     Some(format!("clients may not follow the redirects of {node}, and it is not known since when"))
 }
 
-/// `None` if no minimum is configured.
+/// Compares the successful requests of the whole cluster with `expect`; `None` if no minimum is configured.
 fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
     let minimum = context.expect.requests_per_second?;
     let successful = context
@@ -141,6 +143,7 @@ fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
     }
 }
 
+/// Reports too few successful requests per second. The steps send their test to the `tested` nodes.
 fn compare_with_minimum<'a>(
     subject: Subject,
     place: &str,
