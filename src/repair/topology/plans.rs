@@ -152,7 +152,7 @@ pub(super) async fn carry_out<T: PartialEq>(
     attempts: Attempts<'_>,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<()> {
-    let start = Instant::now();
+    let mut start = Instant::now();
     let mut progress = Progress::new(session.terminal);
     let mut sent_at = None;
     let mut obstacles = 0;
@@ -165,6 +165,10 @@ pub(super) async fn carry_out<T: PartialEq>(
             Ok(new) if new.terms != plan.terms => obstacle = Some(CHANGED.to_owned()),
             Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {
                 session.check_risks(&new.risks)?;
+                if sent_at.is_none() {
+                    // A decision can count keys for long, and the servers need the whole time.
+                    start = Instant::now();
+                }
                 sent_at = Some(Instant::now());
                 if let Err(error) = send_to_each(session, &new.commands).await {
                     errors += 1;
