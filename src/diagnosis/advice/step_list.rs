@@ -13,7 +13,7 @@ use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::service::ServiceFacts;
-use rce_cluster::shard::Presence;
+use rce_cluster::shard::{Presence, find_root};
 
 /// The role of the nodes that a step on a host brings back or may start.
 const RETURNING: &str = "RETURNING";
@@ -337,7 +337,13 @@ impl<'a> StepList<'a> {
             }
             Endangered::Nothing | Endangered::OwnShard => Vec::from_iter(self.finding.subject.shard_in(view)),
         };
-        view.members.iter().filter(|node| shards.contains(&&*node.shard)).collect()
+
+        // The replica of a replica can have another shard name, but it copies the same primary.
+        let is_in_shard = |node: &Member| shards.contains(&&*node.shard);
+        view.members
+            .iter()
+            .filter(|node| is_in_shard(node) || find_root(view, node).is_some_and(is_in_shard))
+            .collect()
     }
 
     /// Adds the steps that save those of the endangered nodes whose keys may exist nowhere else.

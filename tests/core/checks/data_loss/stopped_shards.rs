@@ -137,3 +137,12 @@ fn file_of_a_replica_is_a_decision_after_its_primary_has_loaded_a_file() {
         checked.assert_steps("node_failed", &["Let", "Start", "Let `10.0.0.4:6379` rejoin", "Decide"]);
     }
 }
+
+#[test]
+fn replica_of_a_replica_is_saved_before_the_primary_starts() {
+    let chain = with_keys(with_rdb_files().join_replica("last", "r1"), &["last"], 1000);
+    let cluster = failed(failed(chain, "m1"), "r1").link("last", Link::NeverUp);
+    let steps = analyze(&cluster).shown_steps(CHECK);
+
+    assert!(steps[1].starts_with(&format!("Save the keys of `{}`", cluster.address("last"))), "{steps:#?}");
+}
