@@ -135,8 +135,15 @@ fn checks_and_runbooks_name_the_same_situations() {
 
 #[test]
 fn every_procedure_has_a_scenario_on_real_servers() {
-    // `make test-chart` follows the first two, and `tests/long_runs/campaign/advice/` the last.
-    const TESTED_ELSEWHERE: [&str; 3] = ["find-missing-pods", "attach-a-new-pod", "hand-over"];
+    // `make test-chart` follows the first two, and `tests/long_runs/campaign/advice/` the next two. The last has no command and no
+    // action: it refers to the steps of another finding.
+    const TESTED_ELSEWHERE: [&str; 5] = [
+        "find-missing-pods",
+        "attach-a-new-pod",
+        "hand-over",
+        "take-the-keys-back-from-a-replica",
+        "wait-before-a-rebalance",
+    ];
     let options =
         include_str!("../witness/procedures.txt").split(' ').filter_map(|word| word.strip_prefix("covers="));
     let covered = BTreeSet::from_iter(options.flat_map(|names| names.split(',')).chain(TESTED_ELSEWHERE));

@@ -144,5 +144,5 @@ fn replica_of_a_replica_is_saved_before_the_primary_starts() {
     let cluster = failed(failed(chain, "m1"), "r1").link("last", Link::NeverUp);
     let steps = analyze(&cluster).shown_steps(CHECK);
 
-    assert!(steps[1].starts_with(&format!("Save the keys of `{}`", cluster.address("last"))), "{steps:#?}");
+    assert!(steps[1].starts_with(&format!("Save `{}` to disk", cluster.address("last"))), "{steps:#?}");
 }

@@ -42,5 +42,5 @@ fn setting_of_a_server_without_config_is_changed_in_its_file() {
 #[test]
 fn no_server_without_config_is_restarted_for_a_temporary_setting() {
     analyze(&without_config(failed(Cluster::healthy(3, 0), "m1")))
-        .assert_steps("slots_uncovered", &["Start"]);
+        .assert_steps("slots_uncovered", &["Copy the data directory", "Start"]);
 }
