@@ -5,10 +5,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use rustls::RootCertStore;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, SubjectPublicKeyInfoDer};
 use rustls::sign::CertifiedKey;
+use rustls::{CertificateError, OtherError, RootCertStore};
 
 use super::paths::describe_path;
 pub(super) use super::pem::{parse_certificates, parse_key};
@@ -113,6 +113,12 @@ pub(crate) fn read_public_key<'a>(
 ) -> Option<SubjectPublicKeyInfoDer<'a>> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
     Some(parsed.tbs_certificate.subject_pki.raw.into())
+}
+
+/// Whether rustls has refused a certificate because it is older than X.509 version 3.
+pub(crate) fn is_old_version(error: &CertificateError) -> bool {
+    let CertificateError::Other(OtherError(other)) = error else { return false };
+    other.downcast_ref() == Some(&webpki::Error::UnsupportedCertVersion)
 }
 
 /// Makes a store of certificate authorities to trust.

@@ -1,6 +1,7 @@
 //! TLS towards the nodes.
 
 mod errors;
+mod issuers;
 mod verifier;
 
 use std::path::PathBuf;
@@ -22,7 +23,7 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::CertificateExpiry;
 use rce_cluster::model::time::WallTime;
-use verifier::NodeVerifier;
+use verifier::{AuthorityVerifier, NodeVerifier};
 
 /// Performs TLS handshakes with the settings of one cluster. Its files are read again when they have changed.
 #[derive(Debug)]
@@ -142,8 +143,9 @@ fn client_config(settings: &Tls, seed_names: &[ServerName<'static>]) -> Result<C
         None
     } else {
         let authorities = authorities(settings.ca_file.as_ref())?;
-        let verifier = WebPkiServerVerifier::builder_with_provider(authorities, provider).build();
-        Some(verifier.map_err(|error| error.to_string())?)
+        let verifier =
+            WebPkiServerVerifier::builder_with_provider(Arc::clone(&authorities), provider).build();
+        Some(AuthorityVerifier { verifier: verifier.map_err(|error| error.to_string())?, authorities })
     };
     let verifier = NodeVerifier { by_authority, seed_names: seed_names.to_vec(), algorithms };
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));

@@ -73,6 +73,9 @@ fn list_tls_cases(authority: &Authority) -> Vec<Case> {
     let expired_client = Tls { cert_file: Some(cert_file), key_file: Some(key_file), ..authority.trusted() };
     std::fs::write(authority.path("ca.key"), authority.issuer.key().serialize_pem()).unwrap();
     let own = (authority.path("ca.pem"), authority.path("ca.key"));
+    let foreign = Authority::new();
+    std::fs::write(foreign.path("ca.key"), foreign.issuer.key().serialize_pem()).unwrap();
+    let foreign_own = (foreign.path("ca.pem"), foreign.path("ca.key"));
     let missing_file = Tls { ca_file: Some(authority.path("missing.pem")), ..Tls::default() };
     let mutual = || serving(authority.server("127.0.0.1", true));
     vec![
@@ -81,6 +84,7 @@ fn list_tls_cases(authority: &Authority) -> Vec<Case> {
         (trusting(), serving(Authority::new().server("127.0.0.1", false)), ErrorCause::UnknownAuthority),
         (trusting(), serving(authority.server("other.test", false)), ErrorCause::WrongCertificateName),
         (trusting(), serving(authority.server_with(expired, false)), ErrorCause::CertificateExpired),
+        (trusting(), serving(authority.server_with(foreign_own, false)), ErrorCause::UnknownAuthority),
         (trusting(), serving(authority.server_with(own, false)), ErrorCause::AuthorityAsCertificate),
         (trusting(), mutual(), ErrorCause::ClientCertificateRequired),
         (with_tls(expired_client), mutual(), ErrorCause::ClientCertificateRejected),

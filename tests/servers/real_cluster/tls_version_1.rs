@@ -48,4 +48,26 @@ fn certificate_works_without_verification_and_the_advice_issues_it_again() {
     cluster.all(&["CONFIG", "SET", "tls-cert-file", &format!("{path}/new.crt")]);
     let verified = call("check", "");
     assert!(verified.contains("3 of 3 nodes"), "{verified}");
+
+    // The foreign authority has the same name as the trusted one.
+    run("openssl req -x509 -newkey rsa:2048 -nodes -keyout other.key -out other.crt -subj /CN=authority");
+    cluster.all(&["CONFIG", "SET", "tls-cert-file", &format!("{path}/redis.crt")]);
+    let foreign = run(&format!("\"$0\" check {} --cluster.tls.ca-file other.crt", cluster.primary(0)));
+    assert!(foreign.contains("`ca_file` must contain") && !foreign.contains("insecure"), "{foreign}");
+}
+
+#[test]
+fn web_certificate_is_refused_for_its_version() {
+    let directory = tempfile::tempdir().unwrap();
+    // Only OpenSSL 3.2 and later know `-x509v1`, and need it.
+    let output = run_in(
+        directory.path(),
+        "openssl req -newkey rsa:2048 -nodes -keyout web.key -subj /CN=exporter -out web.csr
+         openssl req -x509v1 -config /dev/null -in web.csr -key web.key -out web.crt ||
+         openssl x509 -req -in web.csr -signkey web.key -out web.crt
+         echo 'tls_server_config: {cert_file: web.crt, key_file: web.key}' > web.yml
+         echo 'clusters: [{name: e2e, seeds: [127.0.0.1]}]' > config.yaml
+         \"$0\" config check --config.file config.yaml --web.config.file web.yml",
+    );
+    assert!(output.contains("cert_file: found X.509 version 1"), "{output}");
 }

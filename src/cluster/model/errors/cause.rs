@@ -178,12 +178,12 @@ impl ErrorCause {
                 "set a client certificate: --cluster.tls.cert-file and --cluster.tls.key-file, or tls of the cluster"
             }
             Self::AuthorityAsCertificate => {
-                "set --cluster.tls.insecure-skip-verify, or tls.insecure_skip_verify of the cluster: the server's certificate \
-                 is that of a certificate authority (CA:TRUE), which the exporter cannot verify"
+                "give the server a certificate that its authority has signed: it presents that of the authority itself (CA:TRUE). \
+                 Until then, only --cluster.tls.insecure-skip-verify or tls.insecure_skip_verify connects, and puts the password at risk"
             }
             Self::CertificateWithoutNames => {
-                "set --cluster.tls.insecure-skip-verify, or tls.insecure_skip_verify of the cluster: the server's certificate \
-                 is of X.509 version 1 or has no subject alternative name, so it cannot be verified. Or issue it again with \
+                "issue the server's certificate again: it is of X.509 version 1 or has no subject alternative name. Until then, \
+                 only --cluster.tls.insecure-skip-verify or tls.insecure_skip_verify connects, and puts the password at risk. Use \
                  your files and addresses: echo subjectAltName=IP:10.0.0.1,DNS:redis.example > names.ext && \
                  openssl x509 -x509toreq -in redis.crt -signkey redis.key | \
                  openssl x509 -req -CA ca.crt -CAkey ca.key -CAcreateserial -days 365 -extfile names.ext -out new.crt"

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rustls::crypto::{CryptoProvider, SupportedKxGroup, ring};
 use rustls::server::NoClientAuth;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::{ServerConfig, SupportedCipherSuite, SupportedProtocolVersion, version};
+use rustls::{Error, ServerConfig, SupportedCipherSuite, SupportedProtocolVersion, version};
 
 use super::super::errors::{Section, suggest};
 use super::super::tls_files::{self, WatchedFiles};
@@ -87,16 +87,34 @@ impl Validator<'_> {
             return None;
         }
 
-        let name = if raw.key_file.is_some() { "key_file" } else { "key" };
-        let mut config = builder
-            .with_client_cert_verifier(verifier)
-            .with_single_cert(chain, key)
-            .map_err(|error| self.section.invalid(name, format!("does not go with the certificate: {error}")))
-            .ok()?;
+        let mut config = match builder.with_client_cert_verifier(verifier).with_single_cert(chain, key) {
+            Ok(config) => config,
+            Err(error) => {
+                self.report_unusable_identity(raw, &error);
+                return None;
+            }
+        };
         config.alpn_protocols =
             if self.http2 { vec![HTTP2.to_vec(), HTTP1.to_vec()] } else { vec![HTTP1.to_vec()] };
         config.ignore_client_order = raw.prefer_server_cipher_suites.unwrap_or(true);
         Some(Arc::new(config))
+    }
+
+    /// Reports why rustls refuses the certificate with its key, at the setting that has to change.
+    fn report_unusable_identity(&mut self, raw: &RawServerTls, error: &Error) {
+        let Error::InvalidCertificate(reason) = error else {
+            let name = if raw.key_file.is_some() { "key_file" } else { "key" };
+            self.section.invalid(name, format!("does not go with the certificate: {error}"));
+            return;
+        };
+
+        let name = if raw.cert_file.is_some() { "cert_file" } else { "cert" };
+        let message = if tls_files::is_old_version(reason) {
+            "found X.509 version 1, wanted version 3: issue the certificate again with a subject alternative name".to_owned()
+        } else {
+            format!("the certificate cannot be used: {reason}")
+        };
+        self.section.invalid(name, message);
     }
 
     /// As in Go, a list without one of these suites is refused, whatever clients support.

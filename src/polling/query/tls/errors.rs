@@ -4,6 +4,7 @@ use std::io;
 
 use rustls::{AlertDescription, CertificateError, Error, OtherError};
 
+use crate::config::tls_files::is_old_version;
 use crate::query::protocol_detection::plain_port_error;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::time::WallTime;
@@ -66,11 +67,7 @@ fn classify_certificate_error(error: &CertificateError) -> ErrorCause {
         CertificateError::NotValidForNameContext { presented, .. } if presented.is_empty() => {
             ErrorCause::CertificateWithoutNames
         }
-        CertificateError::Other(OtherError(other))
-            if other.downcast_ref() == Some(&webpki::Error::UnsupportedCertVersion) =>
-        {
-            ErrorCause::CertificateWithoutNames
-        }
+        _ if is_old_version(error) => ErrorCause::CertificateWithoutNames,
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
             ErrorCause::WrongCertificateName
         }

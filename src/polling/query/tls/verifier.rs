@@ -9,16 +9,24 @@ use rustls::crypto::{
     verify_tls13_signature_with_raw_key,
 };
 use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
-use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
+use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme};
 use webpki::RawPublicKeyEntity;
 
+use super::issuers::has_trusted_issuer;
 use crate::config::tls_files::read_public_key;
+
+/// The verifier of rustls, and the authorities that it trusts.
+#[derive(Debug)]
+pub(super) struct AuthorityVerifier {
+    pub(super) verifier: Arc<WebPkiServerVerifier>,
+    pub(super) authorities: Arc<RootCertStore>,
+}
 
 /// Verifies certificates as usual, and also accepts the host name of a seed where a node is connected to by address.
 #[derive(Debug)]
 pub(super) struct NodeVerifier {
     /// `None` with `tls.insecure_skip_verify`: every certificate is accepted, but the server must still have its key.
-    pub(super) by_authority: Option<Arc<WebPkiServerVerifier>>,
+    pub(super) by_authority: Option<AuthorityVerifier>,
     pub(super) seed_names: Vec<ServerName<'static>>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
@@ -42,11 +50,19 @@ impl ServerCertVerifier for NodeVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let Some(verifier) = &self.by_authority else { return Ok(ServerCertVerified::assertion()) };
+        let Some(AuthorityVerifier { verifier, authorities }) = &self.by_authority else {
+            return Ok(ServerCertVerified::assertion());
+        };
         let verify = |name| verifier.verify_server_cert(end_entity, intermediates, name, ocsp_response, now);
         match verify(host) {
             Err(error) if is_other_name(&error) && matches!(host, ServerName::IpAddress(_)) => {
                 self.seed_names.iter().find_map(|name| verify(name).ok()).ok_or(error)
+            }
+            Err(error)
+                if has_unsupported_form(&error)
+                    && !has_trusted_issuer(end_entity, intermediates, authorities, self.algorithms) =>
+            {
+                Err(CertificateError::UnknownIssuer.into())
             }
             result => result,
         }
@@ -94,4 +110,13 @@ impl ServerCertVerifier for NodeVerifier {
 fn is_other_name(error: &Error) -> bool {
     let Error::InvalidCertificate(error) = error else { return false };
     matches!(error, CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. })
+}
+
+/// Whether rustls has refused a certificate for a form that `redis-cli` accepts. It does so before it looks at the issuer.
+fn has_unsupported_form(error: &Error) -> bool {
+    let Error::InvalidCertificate(CertificateError::Other(OtherError(other))) = error else { return false };
+    matches!(
+        other.downcast_ref(),
+        Some(webpki::Error::UnsupportedCertVersion | webpki::Error::CaUsedAsEndEntity)
+    )
 }

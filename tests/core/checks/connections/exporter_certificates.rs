@@ -1,4 +1,4 @@
-//! If only the exporter has trouble with a certificate, the steps change the exporter and not the servers.
+//! If only the exporter has trouble with a certificate, no command changes a server, and the first step keeps the verification.
 
 use redis_cluster_exporter::model::errors::QueryError;
 
@@ -6,10 +6,10 @@ use crate::common::scenario::{analyze_second, steps};
 use crate::common::simulated_cluster::Cluster;
 
 #[test]
-fn steps_change_only_the_settings_of_the_exporter() {
+fn first_step_names_the_cause_and_keeps_the_verification() {
     for (error, setting) in [
-        ("invalid peer certificate: Other(OtherError(CaUsedAsEndEntity))", "insecure_skip_verify"),
-        ("invalid peer certificate: Other(OtherError(UnsupportedCertVersion))", "insecure_skip_verify"),
+        ("invalid peer certificate: Other(OtherError(CaUsedAsEndEntity))", "same authority"),
+        ("invalid peer certificate: Other(OtherError(UnsupportedCertVersion))", "same authority"),
         ("invalid peer certificate: UnknownIssuer", "ca_file"),
         ("invalid peer certificate: NotValidForName", "server_name"),
         ("received fatal alert: CertificateRequired", "cert_file"),
@@ -21,6 +21,7 @@ fn steps_change_only_the_settings_of_the_exporter() {
         let failing = healthy.names().iter().fold(healthy.clone(), lock_out);
         let steps = steps(&analyze_second(&healthy, &failing), "view_incomplete");
         assert!(steps[0].text.contains(setting), "{error}: {steps:#?}");
+        assert!(!steps[0].text.contains("insecure"), "{error}: {steps:#?}");
         assert!(steps.iter().all(|step| step.commands.is_empty()), "{error}: {steps:#?}");
     }
 }
