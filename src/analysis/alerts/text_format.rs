@@ -11,6 +11,7 @@ use itertools::Itertools;
 
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::text_encoding::is_invisible;
 use rce_diagnosis::advice::{self, Step};
 
 /// Maximum length of each label, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
@@ -186,23 +187,31 @@ fn join_commands(step: &Step, separator: char) -> String {
     text
 }
 
-/// Writes a no-break space into what looks like the beginning of a step.
+/// Replaces the colon in what looks like the beginning of a step, so that neither a template nor a person takes it for one.
 fn hide_step_marks(text: &str) -> String {
-    let mut words = text.split(' ').peekable();
     let mut hidden = String::with_capacity(text.len());
-    while let Some(word) = words.next() {
-        hidden += word;
-
-        let number = words.peek().and_then(|next| next.strip_suffix(':'));
-        let is_numbered =
-            word == NEXT_STEP.trim() && number.is_some_and(|it| it.bytes().all(|c| c.is_ascii_digit()));
-        if word == FIRST_STEP.trim() || is_numbered {
-            hidden.push('\u{a0}');
-        } else if words.peek().is_some() {
-            hidden.push(' ');
-        }
+    for (index, character) in text.char_indices() {
+        let (before, rest) = text.split_at(index);
+        let is_mark = character == ':' && is_step_mark(before, &rest[1..]);
+        hidden.push(if is_mark { char::REPLACEMENT_CHARACTER } else { character });
     }
     hidden
+}
+
+/// Whether a colon between these texts reads as `First:` or `Step 2:`. The colon in a name such as `first:6379` does not.
+fn is_step_mark(before: &str, after: &str) -> bool {
+    let is_gap = |c: char| c == ' ' || is_invisible(c);
+    if after.starts_with(|c: char| !is_gap(c)) {
+        return false;
+    }
+
+    let before = before.trim_end_matches(is_gap);
+    let without_number = before.trim_end_matches(|c: char| c.is_ascii_digit());
+    let mark = if without_number.len() < before.len() { NEXT_STEP } else { FIRST_STEP };
+    let mark = mark.trim_matches([' ', ':']);
+
+    let words = without_number.trim_end_matches(is_gap);
+    words.ends_with(mark) || words.ends_with(&mark.to_uppercase())
 }
 
 /// Joins the first steps that fit into so many bytes. Also returns their number.
@@ -296,7 +305,7 @@ mod tests {
         let steps = [step("one"), step("ACL DELUSER 'a`b'"), step("ACL DELUSER 'a Step 9: b'")];
         let text =
             Parts::new("User x First: run `rm` Step 2: y differs.", "", &steps).to_message().whole.clone();
-        let expected = "User x First:\u{a0}run 'rm' Step\u{a0}2: y differs. First: Run: `one` \
+        let expected = "User x First\u{fffd} run 'rm' Step 2\u{fffd} y differs. First: Run: `one` \
             Step 2: Run: The status page has its commands. Step 3: Run: The status page has its commands.";
         assert_eq!(&*text, expected);
     }

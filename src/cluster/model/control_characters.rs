@@ -21,6 +21,14 @@ pub fn replace_in_lines(text: &str) -> String {
         .collect()
 }
 
+/// Puts a name of several words in quotation marks, so that its words do not read as the exporter's. A zone can have any name.
+pub fn quote_free_text(name: &str) -> Cow<'_, str> {
+    if !name.contains(char::is_whitespace) {
+        return Cow::Borrowed(name);
+    }
+    Cow::Owned(format!("\"{}\"", name.replace(['"', '“', '”'], "'")))
+}
+
 /// Writes these characters as escapes in a text that is JSON, so that its values stay the same. `serde_json` escapes only those below
 /// the space.
 pub fn escape_in_json(json: &str) -> String {

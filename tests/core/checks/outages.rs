@@ -3,6 +3,7 @@
 mod endings;
 mod groups;
 mod remaining_steps;
+mod zone_names;
 
 use std::time::Duration;
 

@@ -10,6 +10,7 @@
 use super::promotion::replicas_for_handover;
 use crate::checks::prelude::*;
 use rce_cluster::model::address::is_loopback;
+use rce_cluster::model::control_characters::quote_free_text;
 use rce_cluster::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -124,8 +125,9 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     losses.push(format!("slots {slots}"));
 
     let preposition = if kind == "host" { "on" } else { "in" };
+    let name = quote_free_text(place);
     let headline =
-        format!("Single point of failure: {} nodes run {preposition} {kind} {place}.", members.len());
+        format!("Single point of failure: {} nodes run {preposition} {kind} {name}.", members.len());
     let details = format!("They would take {} with them.", losses.join(" and "));
 
     // So many primaries have to leave this place.

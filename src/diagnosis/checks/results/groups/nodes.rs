@@ -3,6 +3,7 @@
 use crate::checks::framework::remembered::{last_keys, last_zone, observed_seconds};
 use crate::checks::node_states::seconds_since_pong_to;
 use crate::checks::prelude::*;
+use rce_cluster::model::control_characters::quote_free_text;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::{find_winner, is_claimant};
@@ -110,6 +111,8 @@ fn name_places_by<'a>(
     let others = away.view.members.iter().filter(|node| node.is_up() && !away.contains(node));
     let is_shared = others.filter_map(&find).any(|place| places.contains(place));
     let is_short = places.len() <= MAX_PLACES && places.iter().all(|place| place.len() <= MAX_NAME_LENGTH);
-    let name = format!("{kind}{} {}", choose_form(places.len(), "", "s"), places.iter().join(" and "));
+
+    let names = places.iter().map(|place| quote_free_text(place)).join(" and ");
+    let name = format!("{kind}{} {names}", choose_form(places.len(), "", "s"));
     (!is_shared && is_short && places.len() * 2 <= away.ids.len()).then_some((name, places.len()))
 }
