@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::{AnalysisSettings, PollResult};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::log_message;
+use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_daemon::cli::{
     self, Capture, CheckArguments, Cli, ConfigCommand, OkToStop, Plan, ReportFormat, Subcommand,
 };
@@ -103,6 +105,11 @@ async fn run_command(cli: &Cli) -> ExitCode {
         _ => config::load(&sources),
     };
 
+    if matches!(cli.command, Some(Subcommand::Check(_)))
+        && let Some(message) = find_mistaken_file(&sources.seeds, &config).await
+    {
+        return fail(message, INVALID);
+    }
     if let Ok(config) = &config
         && let Some(message) = find_mistaken_command(&sources.seeds, config.poll.timeout).await
     {
@@ -176,13 +183,39 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
 async fn find_mistaken_command(seeds: &[String], timeout: Duration) -> Option<String> {
     for seed in seeds {
         let Some(message) = cli::explain_mistaken_command(seed) else { continue };
-        let address = Address::new(seed, 0);
-        let resolved = tokio::time::timeout(timeout, Resolver::system().resolve(&address)).await;
-        if !matches!(resolved, Ok(Ok(_))) {
+        if !is_host(seed, timeout).await {
             return Some(message);
         }
     }
     None
+}
+
+/// Explains a seed of `check` that names a file or a folder, unless it is also an address. A Unix socket is neither of them.
+async fn find_mistaken_file(seeds: &[String], config: &Result<Config, ConfigErrors>) -> Option<String> {
+    for seed in seeds {
+        let path = Path::new(seed);
+        if !path.is_file() && !path.is_dir() {
+            continue;
+        }
+
+        let advice = format!("to check the content of {seed}, run `check --from {}`", quote_for_shell(seed));
+        let timeout = match config {
+            Ok(config) => config.poll.timeout,
+            Err(errors) => return Some(format!("{}\n{advice}", errors.to_string().trim_end())),
+        };
+
+        let has_port = seed.contains(':');
+        if path.is_absolute() || !(has_port || is_host(seed, timeout).await) {
+            return Some(format!("found a path, wanted the address of a node as HOST:PORT: {advice}"));
+        }
+    }
+    None
+}
+
+async fn is_host(name: &str, timeout: Duration) -> bool {
+    let address = Address::new(name, 0);
+    let resolved = tokio::time::timeout(timeout, Resolver::system().resolve(&address)).await;
+    matches!(resolved, Ok(Ok(_)))
 }
 
 /// Prints help, version or a usage error.

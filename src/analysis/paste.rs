@@ -13,6 +13,7 @@ mod addresses;
 mod cluster_check;
 mod cluster_info;
 mod completeness;
+mod cut_end;
 mod decidable;
 mod items;
 mod limits;
@@ -33,6 +34,7 @@ use cluster_check::Report;
 use completeness::Completeness;
 use decidable::TableResults;
 use nodes::PastedNode;
+pub use other_texts::PastedError;
 pub use parts::{Lines, ReplyKind, SkipReason, Skipped};
 use rce_cluster::model::cluster_view::{ClusterView, build_pasted_view};
 use rce_cluster::model::errors::CommandError;
@@ -71,6 +73,9 @@ pub enum PasteError {
         "found no output of CLUSTER NODES, CLUSTER INFO, INFO or `redis-cli --cluster check`, and no nodes.conf"
     )]
     NoReply,
+    /// The text has an error, and no reply.
+    #[error("found {0}")]
+    OnlyError(PastedError),
     /// The text is the reply to CLUSTER SLOTS or CLUSTER SHARDS.
     #[error(
         "found the output of CLUSTER SLOTS or CLUSTER SHARDS, which does not show all that a node knows about failures: {INSTEAD}"
@@ -141,7 +146,7 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
     for text in texts {
         found.read_text(text)?;
     }
-    let TextContents { parts, reports, mut skipped, explanation, .. } = found;
+    let TextContents { parts, reports, mut skipped, explanation, first_error, .. } = found;
 
     if parts::count_ids(&parts) > MAX_NODES {
         return Err(PasteError::TooManyNodes);
@@ -151,7 +156,7 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
         return Err(explanation.unwrap_or(if has_rows {
             PasteError::OnlyDamagedRows
         } else {
-            PasteError::NoReply
+            first_error.map_or(PasteError::NoReply, |(_, error)| PasteError::OnlyError(error))
         }));
     }
     if parts::has_several_clusters(&parts) || reports.has_several_clusters {
@@ -164,7 +169,15 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
     skipped.extend(report.take_if(|report| has_table && report.nodes.is_empty()).map(Skipped::from));
 
     let nodes = nodes::assign_to_nodes(parts, &mut skipped);
-    Ok(judge_nodes(settings, &nodes, report.as_ref(), skipped))
+    let mut judged = judge_nodes(settings, &nodes, report.as_ref(), skipped);
+
+    // The errors in the output of `redis-cli --cluster check` are findings already.
+    if report.is_none()
+        && let Some((lines, error)) = first_error
+    {
+        judged.limits.push(format!("The text in {lines} is {error}."));
+    }
+    Ok(judged)
 }
 
 fn judge_nodes(

@@ -4,6 +4,49 @@ use itertools::Itertools;
 
 use super::PasteError;
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::error_codes::{is_server_error_code, to_public_code};
+
+/// Beginnings of errors, and what to do about each.
+const KNOWN_ERRORS: [(&str, &str); 12] = [
+    ("NOAUTH", "give redis-cli the password, with --askpass or REDISCLI_AUTH"),
+    ("WRONGPASS", "check the user and the password of redis-cli"),
+    ("NOPERM", "log in as a user who may run this command"),
+    ("LOADING", "try again when the node has loaded its data, or query another node"),
+    ("BUSY", "a script or a module blocks the node, so query another node"),
+    ("DENIED", "the node is in protected mode, so run redis-cli on its host"),
+    ("ERR This instance has cluster support disabled", "query a node of a cluster"),
+    ("ERR max number of clients", "the node accepts no further client, so query another node"),
+    ("ERR unknown command", "check the command, and whether this is a node of a cluster"),
+    ("Could not connect", "check the address, and whether the node runs"),
+    ("Error: Connection reset by peer", "check the port, and whether it needs --tls"),
+    ("Error: Server closed the connection", "check the port, and whether it needs --tls"),
+];
+
+/// An error that a server or redis-cli has printed. It has none of the words of its line, because an error can quote a password.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the error `{name}` in place of a reply: {advice}")]
+pub struct PastedError {
+    name: &'static str,
+    advice: &'static str,
+}
+
+/// The first error in a text, with the number of its line.
+pub(super) fn find_error(text: &str) -> Option<(usize, PastedError)> {
+    text.lines().zip(1..).find_map(|(line, number)| Some((number, parse_error(line)?)))
+}
+
+fn parse_error(line: &str) -> Option<PastedError> {
+    let line = line.trim_start_matches(['>', '-', ' ']);
+    let line =
+        ["(error) ", "AUTH failed: "].iter().find_map(|prefix| line.strip_prefix(prefix)).unwrap_or(line);
+    if let Some(&(name, advice)) = KNOWN_ERRORS.iter().find(|(start, _)| line.starts_with(start)) {
+        return Some(PastedError { name, advice });
+    }
+
+    let (code, _) = line.split_once(' ')?;
+    is_server_error_code(code)
+        .then(|| PastedError { name: to_public_code(code), advice: "the output of redis-cli has the reason" })
+}
 
 /// The error for a text without replies, if it is of a known kind.
 pub(super) fn explain(text: &str) -> Option<PasteError> {

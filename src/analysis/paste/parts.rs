@@ -88,7 +88,7 @@ pub enum SkipReason {
     DamagedRow,
     /// They mark that something was left out.
     Omission,
-    /// The text ends in a number that may have had more digits.
+    /// The text ends in a value that may have been longer.
     MayBeCutOff,
     /// Another reply of the same node to the same command is judged.
     Repeated,

@@ -5,7 +5,9 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::cluster_check::{Report, Reports};
+use super::cut_end::CutEnd;
 use super::items::{Item, Origin, Statement, build_name, find_items};
+use super::other_texts::PastedError;
 use super::parts::{Lines, MYSELF, Part, ReplyKind, SkipReason, Skipped};
 use super::words::decode;
 use super::{MAX_ENTRIES, MAX_NODES, MAX_SKIPPED, PasteError, PastedText, other_texts};
@@ -13,9 +15,6 @@ use rce_cluster::model::control_characters::replace_control_characters;
 
 /// The fields of INFO that begin like those of CLUSTER INFO.
 const CLUSTER_FIELDS_OF_INFO: [&str; 2] = ["cluster_enabled", "cluster_connections"];
-
-/// Limits of a node. If the text ends in the middle of such a number, the node seems to be far beyond its limit.
-const LIMIT_FIELDS: [&str; 3] = ["maxmemory", "maxclients", "total_system_memory"];
 
 /// What all texts contain.
 #[derive(Default)]
@@ -25,6 +24,8 @@ pub(super) struct TextContents {
     pub(super) skipped: Vec<Skipped>,
     /// What the texts without replies are, if one is of a known kind.
     pub(super) explanation: Option<PasteError>,
+    /// The first line of the texts with an error in the place of a reply.
+    pub(super) first_error: Option<(Lines, PastedError)>,
     /// The number of rows, fields and statements.
     entries: usize,
 }
@@ -33,7 +34,7 @@ impl TextContents {
     /// Adds the parts and the other lines of a text.
     pub(super) fn read_text(&mut self, text: PastedText) -> Result<(), PasteError> {
         let content = decode(text.bytes);
-        let unfinished = find_unfinished_limit(&content).map(|key| (content.lines().count(), key));
+        let cut_end = CutEnd::find(&content);
         let mut reader = TextReader {
             text: replace_control_characters(&text.name).into(),
             file_name: build_name(&text.name).into(),
@@ -47,11 +48,9 @@ impl TextContents {
             {
                 self.entries += 1;
             }
-            match item {
-                Item::Field(key, _) if unfinished == Some((number, &key)) => {
-                    reader.skip(number, SkipReason::MayBeCutOff);
-                }
-                item => reader.add(number, item),
+            match &cut_end {
+                Some(end) if end.line_number == number => reader.add_from_cut_line(end, item),
+                _ => reader.add(number, item),
             }
 
             if self.check_limits(&reader).is_ok() {
@@ -66,6 +65,13 @@ impl TextContents {
         if reader.parts.is_empty() && reader.reports.count == 0 {
             self.explanation = self.explanation.or_else(|| other_texts::explain(&content));
         }
+        if self.first_error.is_none()
+            && let Some((line, error)) = other_texts::find_error(&content)
+        {
+            self.first_error =
+                Some((Lines { text: Arc::clone(&reader.text), first: line, last: line }, error));
+        }
+
         self.parts.append(&mut reader.parts);
         self.reports = reader.reports;
         self.skipped.append(&mut reader.skipped);
@@ -86,12 +92,6 @@ impl TextContents {
         }
         if self.entries > MAX_ENTRIES { Err(PasteError::TooManyEntries) } else { Ok(()) }
     }
-}
-
-/// The key of the limit in whose number a text ends, without a line end.
-fn find_unfinished_limit(content: &str) -> Option<&'static str> {
-    let before_number = content.trim_end_matches(|c: char| c.is_ascii_digit()).strip_suffix(':')?;
-    LIMIT_FIELDS.into_iter().find(|key| before_number.ends_with(key))
 }
 
 /// Reads one text. Empty lines and sentences divide it into pieces, and a piece joins the part before it if it fits.
@@ -175,6 +175,24 @@ impl TextReader {
             Item::Omission => self.add_gap(number, SkipReason::Omission),
             Item::Blank => self.end_piece(),
             Item::Other | Item::FieldInSentence(..) => self.skip(number, SkipReason::NotRecognised),
+        }
+    }
+
+    /// Adds an item of the last line without the number in which the text ends.
+    fn add_from_cut_line(&mut self, end: &CutEnd, item: Item) {
+        let number = end.line_number;
+        match item {
+            Item::Field(key, value) => match end.keep_whole_part(&key, &value) {
+                Some(whole) => self.add(number, Item::Field(key, whole.to_owned())),
+                None => self.skip(number, SkipReason::MayBeCutOff),
+            },
+            Item::Row(row) if end.may_shorten_slots(&row) => {
+                self.add(number, Item::Row(row));
+                if let Some(table) = self.find_open_table() {
+                    table.has_gap = true;
+                }
+            }
+            item => self.add(number, item),
         }
     }
 

@@ -136,3 +136,27 @@ fn cluster_info_of_an_unnamed_node_disproves_lost_slots() {
         + &cluster_info("ok", [16384, 0, 0], 6);
     judge(&text).assert_outline("ok").assert_says("counts more nodes or slots");
 }
+
+#[test]
+fn large_node_that_is_cut_anywhere_has_no_finding() {
+    let text = "# Memory\nused_memory:6442450944\nused_memory_rss:6542450944\nmaxmemory:6442450944\nmaxmemory_policy:allkeys-lru\n\
+                mem_fragmentation_ratio:1.02\nconnected_clients:900\nmaxclients:10000\nrdb_last_bgsave_status:ok\n\
+                aof_enabled:1\naof_last_write_status:ok\nrole:slave\nmaster_link_status:up\n";
+    for at in 0..text.len() {
+        for end in ["", "…\n"] {
+            assert_only_doubted_findings(&format!("{}{end}", &text[..at]));
+        }
+    }
+}
+
+#[test]
+fn last_number_is_used_only_if_it_is_whole() {
+    let text = "# Memory\nused_memory:800000000\nused_memory_rss:3400000000";
+    assert!(judge(text).assert_says("may be cut off").findings().is_empty());
+    assert!(judge(&format!("{text}\n")).outline().contains("fragmentation"));
+
+    let rotated = table('a', &[('a', "0-5460", "10923-16383"), ('c', "10923-16383", "0-546")]);
+    judge(rotated.trim_end()).assert_outline("unknown");
+    judge(&rotated).assert_outline("P1 slots_uncovered slots_imbalanced");
+    judge(rotated.replace("0-546", "0-5001").trim_end()).assert_outline("P1 slots_uncovered");
+}

@@ -3,6 +3,8 @@
 use redis_cluster_exporter::paste::{PasteError, PastedText, judge_texts};
 use redis_cluster_exporter::poll_result::AnalysisSettings;
 
+use super::{judge, table};
+
 fn refuse(text: &str) -> PasteError {
     let text = PastedText { name: "paste".to_owned(), bytes: text.into() };
     judge_texts(&AnalysisSettings::default(), vec![text]).unwrap_err()
@@ -36,5 +38,25 @@ fn slot_maps_and_logs_are_named() {
         (format!("{id} 10.0.0.1:6379@16379 master - 0\n"), PasteError::OnlyDamagedRows),
     ] {
         assert_eq!(refuse(&text), error, "{text}");
+    }
+}
+
+#[test]
+fn error_is_named_without_the_words_of_its_line() {
+    for (text, name) in [
+        ("NOAUTH Authentication required.\n\n", "`NOAUTH`"),
+        (
+            "Warning: unsafe\nAUTH failed: WRONGPASS invalid pair\nNOAUTH Authentication required.\n",
+            "`WRONGPASS`",
+        ),
+        ("(error) ERR unknown command 'hunter2'\n", "`ERR unknown command`"),
+        ("-MASTERDOWN hunter2\r\n", "`MASTERDOWN`"),
+        ("Could not connect to Redis at 192.0.2.1:6379: Connection refused\n", "`Could not connect`"),
+    ] {
+        let alone = refuse(text).to_string();
+        let after_reply = judge(&(table('a', &[]) + text)).text;
+        for output in [alone, after_reply] {
+            assert!(output.contains(name) && !output.contains("hunter2"), "{output}");
+        }
     }
 }

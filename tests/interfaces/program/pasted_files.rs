@@ -124,3 +124,15 @@ fn ratio_of_fragmentation_is_derived_from_the_bytes() {
     let (_, report) = check(Path::new("."), &["-"], text);
     assert!(report.contains(" fragmentation_") && report.contains("4.25"), "{report}");
 }
+
+#[test]
+fn file_or_folder_in_place_of_a_seed_names_the_flag() {
+    let dir = tempdir().unwrap();
+    let file = dir.path().join("paste.txt");
+    fs::write(&file, DEAD_SHARD).unwrap();
+
+    for path in ["./paste.txt", file.to_str().unwrap(), dir.path().to_str().unwrap()] {
+        let (code, text) = check(dir.path(), &[path], "");
+        assert!(code == 4 && text.contains(&format!("`check --from {path}`")), "{text}");
+    }
+}

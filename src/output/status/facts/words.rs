@@ -24,7 +24,7 @@ pub(in crate::status) fn describe_skip_reason(reason: SkipReason) -> &'static st
             "damaged: a line of a node table needs its id of 40 digits and all eight columns"
         }
         SkipReason::Omission => "something is left out here",
-        SkipReason::MayBeCutOff => "the text ends in this number, which may be cut off",
+        SkipReason::MayBeCutOff => "the text ends in this value, which may be cut off",
         SkipReason::Repeated => {
             "not judged: the text has this reply of the same node again; check these lines alone to judge them"
         }
