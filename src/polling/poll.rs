@@ -160,6 +160,7 @@ impl Poller {
     pub fn with_complete_first_poll(mut self) -> Self {
         self.schedule.queries_all_links = true;
         self.seeds.waits_for_all_names = true;
+        self.slow_log_reader.is_single_run = true;
         self
     }
 
@@ -226,6 +227,12 @@ impl Poller {
                 self.context.counters.overruns.inc();
             }
 
+            // The next poll waits for these replies, because an interrupted query loses its connection.
+            tokio::select! {
+                () = &mut shutdown => break,
+                () = pinger.watch_poll(self.slow_log_reader.read_on_poll_connections(&mut self.nodes)) => {}
+            }
+
             tokio::select! {
                 biased;
                 () = self.work_between_polls() => {}
@@ -255,7 +262,9 @@ impl Poller {
     /// large cluster run, the next poll begins without history.
     pub async fn poll(&mut self) -> PollResult {
         let (_, snapshots) = self.query_cluster().await;
-        self.analyze(snapshots).await
+        let result = self.analyze(snapshots).await;
+        self.slow_log_reader.read_on_poll_connections(&mut self.nodes).await;
+        result
     }
 
     /// Turns the snapshots into the result of the poll, and prepares the next poll.
@@ -276,7 +285,8 @@ impl Poller {
         self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
         self.client_list_reader.read_old_primaries(&result, &self.nodes.connector);
         self.blocked_client_reader.read_suspects(&result, &self.nodes.connector);
-        self.slow_log_reader.read_due(&result, &self.nodes.connector);
+        self.nodes.update_free_places(&result.view);
+        self.slow_log_reader.read_due(&result, &self.nodes);
         self.host_name_reader.look_up_due(&result.view);
         self.endpoint_names.resolve(
             &result.view,

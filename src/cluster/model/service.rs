@@ -187,6 +187,12 @@ impl ServiceFacts {
         self.refuses("SHUTDOWN")
     }
 
+    /// Whether each thread of a server numbers its own entries of the slow log.
+    #[doc(hidden)]
+    pub fn has_slow_log_per_thread(&self) -> bool {
+        self.service.name == table::DRAGONFLY.name
+    }
+
     /// Whether each request costs money.
     #[doc(hidden)]
     pub fn charges_for_requests(&self) -> bool {

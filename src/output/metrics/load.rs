@@ -55,7 +55,7 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
         "node_slow_commands_total",
         "Commands that took longer than slowlog-log-slower-than (INFO slowlog_commands_count). Before Redis 8.8, the exporter counts \
-         them from its start, and needs the optional permission +slowlog|get (SLOWLOG GET)",
+         them from its start with the optional permission +slowlog|get; absent where the log allows no exact count (SLOWLOG GET)",
         KnownNode(|result, index| {
             let reported = result.view.members.get(index)?.info()?.unsigned("slowlog_commands_count");
             reported.or(result.history.loads.get(index)?.slow_commands).map(SampleValue::Uint)

@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 use crate::query::{Connector, NodeClient, PingId, SharedConnection};
 use crate::system_clock::now;
 use rce_cluster::model::address::Target;
+use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Limits the further connections of all clusters.
@@ -26,6 +27,20 @@ const IDLE_TIME: Duration = Duration::from_secs(10);
 pub(super) const WATCH_TIME: Duration = Duration::from_secs(300);
 /// Time without further PINGs after one has failed. A server counts each connection and login that it refuses.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);
+/// Places below `maxclients` that further connections always leave free.
+const MIN_FREE_PLACES: u64 = 16;
+/// Share of `maxclients` that further connections never exceed, even if the limit `clients_ratio` is higher.
+const MAX_USED_SHARE: f64 = 0.8;
+
+/// Whether further connections could take the place of a client, or cause the finding `clients_near_limit`. The margin is wide,
+/// because the pools of clients grow during a stall, too.
+pub(super) fn is_short_of_places(node: Node<'_>, clients_ratio: f64) -> bool {
+    let Some(connections) = node.count_connections() else { return false };
+
+    let needed = connections.in_use.saturating_add(MAX_IDLE as u64);
+    let share = needed as f64 / connections.limit as f64;
+    connections.limit.saturating_sub(needed) < MIN_FREE_PLACES || share >= clients_ratio.min(MAX_USED_SHARE)
+}
 
 struct FurtherConnection {
     client: NodeClient,
@@ -59,6 +74,7 @@ impl FurtherPings {
         }
 
         self.failed_at.retain(|_, at| now.duration_since(*at) < PAUSE_AFTER_FAILURE);
+        self.idle.retain(|connection| !connection.node.lock().is_short_of_places);
         self.idle.retain(|connection| {
             let is_watched = now.duration_since(connection.node.lock().waited_at) < WATCH_TIME;
             let max_idle_time = if is_watched { WATCH_TIME } else { IDLE_TIME };
@@ -69,7 +85,7 @@ impl FurtherPings {
     /// Sends a PING if the wait for a node needs one. Returns whether other nodes should get one, too.
     pub(super) fn send_if_due(&mut self, target: &Target, node: &SharedConnection) -> bool {
         let mut state = node.lock();
-        if state.refuses_pings || self.failed_at.contains_key(target) {
+        if state.refuses_pings || state.is_short_of_places || self.failed_at.contains_key(target) {
             return false;
         }
         let Some(wait) = &mut state.wait else { return false };

@@ -11,6 +11,7 @@ use futures_util::stream::{FuturesUnordered, select};
 use itertools::izip;
 
 use super::concurrency_limit::ConcurrencyLimit;
+use super::further_pings::is_short_of_places;
 use super::pings::PingedNode;
 use super::worker::{MAX_NODES_INLINE, Worker};
 use crate::config::Poll;
@@ -21,6 +22,7 @@ use rce_analysis::poll_result::{self, PollResult};
 use rce_cluster::commands::{ClassifiedReplies, CommandId};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Pings;
 use rce_cluster::parse::{ParseCache, add_growing_replies};
@@ -96,7 +98,7 @@ impl PolledNodes {
 pub(super) struct Nodes {
     settings: Poll,
     pub(super) connector: Arc<Connector>,
-    clients: BTreeMap<Target, NodeClient>,
+    pub(super) clients: BTreeMap<Target, NodeClient>,
     pub(super) kept: Kept,
     pub(super) worker: Worker,
 }
@@ -115,6 +117,22 @@ impl Nodes {
     /// Closes the connections to all other nodes.
     pub(super) fn retain(&mut self, targets: &BTreeSet<Target>) {
         self.clients.retain(|target, _| targets.contains(target));
+    }
+
+    /// Records which nodes have no room for further connections. A node that does not reply keeps its last state.
+    pub(super) fn update_free_places(&self, view: &ClusterView) {
+        let clients_ratio = self.connector.cluster.limits.clients_ratio;
+        for member in &view.members {
+            let Some(client) = member.snapshot.as_ref().and_then(|it| self.clients.get(&it.target)) else {
+                continue;
+            };
+
+            if let Some(node) = view.replying_node(member.id) {
+                client.idle.lock().is_short_of_places = is_short_of_places(node, clients_ratio);
+            } else if member.error_cause() == Some(ErrorCause::ConnectionLimit) {
+                client.idle.lock().is_short_of_places = true;
+            }
+        }
     }
 
     /// The nodes whose late replies are examined, with their usual response times.

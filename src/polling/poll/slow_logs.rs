@@ -1,17 +1,23 @@
-//! Reads the slow log of nodes that are saturated, slow or were blocked, between the polls. The reply has a connection of its own and
-//! is parsed at once: so the arguments of commands reach no snapshot, capture or log.
+//! Reads the slow logs of nodes between the polls: to explain why a node is slow, and to count new entries. The reply is no part of
+//! a poll and is parsed at once: so the arguments of commands reach no snapshot, capture or log.
+//!
+//! A log is read on a connection of its own, so that a slow node delays no poll. Where new connections are limited, it is read on the
+//! connection of the polls.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::task::JoinSet;
 
-use crate::query::{Connector, NodeClient};
+use super::nodes::Nodes;
+use crate::query::NodeClient;
 use crate::schedule::RETRY_AFTER_REFUSAL;
 use crate::system_clock::now;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::errors::QueryError;
@@ -26,9 +32,13 @@ const MAX_LOGS: usize = 64;
 /// Reads the slow logs that the last poll has asked for.
 #[derive(Default)]
 pub(super) struct SlowLogReader {
+    /// Whether the caller polls only a few times, and so has no use for a counter.
+    pub(super) is_single_run: bool,
     tasks: JoinSet<(NodeId, SlowLog)>,
-    /// The nodes that have refused the command, and when they are queried again.
-    refusing: BTreeMap<NodeId, MonotonicTime>,
+    /// The nodes whose logs are due on the connection of the polls.
+    queued: BTreeMap<Target, Member>,
+    /// When each node has last refused the command.
+    refused_at: BTreeMap<NodeId, MonotonicTime>,
 }
 
 impl SlowLogReader {
@@ -51,26 +61,79 @@ impl SlowLogReader {
 
     fn add_result(&mut self, id: NodeId, log: SlowLog, history: &mut History) {
         if matches!(log, Err(SlowLogFailure::Denied | SlowLogFailure::Unsupported)) {
-            self.refusing.insert(id, now().plus(RETRY_AFTER_REFUSAL));
+            self.refused_at.insert(id, now());
         }
         history.add_slow_log(id, log);
     }
 
     /// Starts to query the nodes whose logs are due.
-    pub(super) fn read_due(&mut self, result: &PollResult, connector: &Arc<Connector>) {
-        self.refusing.retain(|_, until| result.view.polled_at < *until);
-        for (member, load) in result.view.members.iter().zip(&result.history.loads) {
-            if load.needs_slow_log && self.tasks.len() < MAX_LOGS && !self.refusing.contains_key(&member.id) {
-                let member = member.clone();
-                let connector = Arc::clone(connector);
-                self.tasks.spawn(async move { (member.id, read_slow_log(&member, connector).await) });
+    pub(super) fn read_due(&mut self, result: &PollResult, nodes: &Nodes) {
+        self.refused_at.retain(|id, _| result.view.member(*id).is_some());
+
+        let has_own_user = nodes.connector.cluster.credentials.username.is_some();
+        let due = self.list_due(result, has_own_user);
+        for member in due.into_iter().take(MAX_LOGS.saturating_sub(self.tasks.len())).cloned() {
+            let Some(target) = member.replies_at().cloned() else { continue };
+            let is_short_of_places =
+                nodes.clients.get(&target).is_some_and(|it| it.idle.lock().is_short_of_places);
+
+            if is_short_of_places || !nodes.connector.has_probes() {
+                self.queued.insert(target, member);
+            } else {
+                let mut client = NodeClient::new(target, Arc::clone(&nodes.connector));
+                self.tasks.spawn(async move { (member.id, read_slow_log(&member, &mut client).await) });
             }
         }
     }
+
+    /// Reads the due logs that get no connection of their own, and returns within the timeout.
+    pub(super) async fn read_on_poll_connections(&mut self, nodes: &mut Nodes) {
+        let mut queued = std::mem::take(&mut self.queued);
+        let mut queries = Vec::new();
+        for (target, client) in &mut nodes.clients {
+            let Some(member) = queued.remove(target) else { continue };
+            queries.push(async move { (member.id, read_slow_log(&member, client).await) });
+        }
+
+        for result in join_all(queries).await {
+            self.tasks.spawn(std::future::ready(result));
+        }
+    }
+
+    /// The nodes whose logs are read after this poll. A node logs each refusal. So while nothing shows that the command is allowed,
+    /// only one node of the cluster per hour is tried for the counter, and none in a single run.
+    fn list_due<'a>(&self, result: &'a PollResult, has_own_user: bool) -> Vec<&'a Member> {
+        let loads = &result.history.loads;
+        let is_recent = |at: &MonotonicTime| result.view.polled_at < at.plus(RETRY_AFTER_REFUSAL);
+        let is_allowed_somewhere = loads.iter().any(|load| matches!(load.slow_log, Some(Ok(_))));
+
+        let mut due = Vec::new();
+        let mut doubtful = Vec::new();
+        for (member, load) in result.view.members.iter().zip(loads) {
+            if self.refused_at.get(&member.id).is_some_and(is_recent) {
+                continue;
+            }
+
+            // If the user `default` has one right of administrators, it probably has the others, too.
+            let is_administrator =
+                !has_own_user && member.snapshot.as_ref().is_some_and(|it| it.user_names.is_ok());
+            let is_allowed = is_allowed_somewhere || is_administrator;
+            if load.needs_slow_log || (load.is_slow_log_outdated && is_allowed) {
+                due.push(member);
+            } else if load.is_slow_log_outdated {
+                doubtful.push(member);
+            }
+        }
+
+        let is_answer_coming = !due.is_empty() || !self.tasks.is_empty();
+        if self.is_single_run || is_answer_coming || self.refused_at.values().any(is_recent) {
+            return due;
+        }
+        Vec::from_iter(doubtful.into_iter().min_by_key(|member| self.refused_at.get(&member.id)))
+    }
 }
 
-async fn read_slow_log(member: &Member, connector: Arc<Connector>) -> SlowLog {
-    let mut client = NodeClient::new(member.replies_at().ok_or(SlowLogFailure::Failed)?.clone(), connector);
+async fn read_slow_log(member: &Member, client: &mut NodeClient) -> SlowLog {
     let reply = client.query_privately(CommandId::SlowlogGet).await.ok_or(SlowLogFailure::Failed)?;
     let command_stats = member.snapshot.as_ref().and_then(|snapshot| snapshot.command_stats.as_deref().ok());
     match &*reply {

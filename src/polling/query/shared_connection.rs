@@ -31,6 +31,8 @@ pub(crate) struct IdleConnection {
     pub(crate) path: Duration,
     /// Whether the node has refused the last PING.
     pub(crate) refuses_pings: bool,
+    /// Whether the node was so near to `maxclients` at its last reply that it gets no further connections.
+    pub(crate) is_short_of_places: bool,
     /// The last request with a reply, and when that was read.
     pub(crate) last_round_trip: RoundTrip,
     replied_at: MonotonicTime,

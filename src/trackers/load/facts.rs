@@ -209,8 +209,10 @@ pub struct NodeLoad {
     pub stalls: Arc<[Stall]>,
     /// The number and the seconds of its stalls since the exporter started; `None` if it does not report its commands.
     pub stall_totals: Option<(u64, f64)>,
-    /// Whether its slow log is to be read now.
+    /// Whether its slow log is to be read now, to explain a stall or its load.
     pub needs_slow_log: bool,
+    /// Whether its slow log may have entries that were not read yet.
+    pub is_slow_log_outdated: bool,
     /// `None` if it was not read.
     pub slow_log: Option<SlowLog>,
 }

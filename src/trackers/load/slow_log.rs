@@ -1,21 +1,27 @@
 //! Decides when the slow log of a node is read for new entries, and counts them.
 //!
 //! Servers number the entries in sequence, also across `SLOWLOG RESET`. So the id of the newest entry shows how many slow commands
-//! there were, even if the log is full.
+//! there were, even if the log is full. Where the ids do not show that, the node has no count.
 
 use super::facts::NodeLoad;
+use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::command_counts::CallField;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
-use rce_cluster::parse::slow_log::{SlowCommand, SlowLogFailure};
+use rce_cluster::parse::slow_log::{SlowCommand, SlowLog, SlowLogFailure};
 
 /// Seconds between two readings of a full log that has a recent entry. New entries do not change the length of a full log.
 const ACTIVE_INTERVAL: f64 = 14.5;
-/// Seconds between two readings of a full log whose entries are old.
+/// Seconds between two readings of a full log whose entries are old, and after a reading that has failed.
 const FULL_INTERVAL: f64 = 60.0;
 /// Seconds between two readings of a log that is not full and keeps its length.
 const QUIET_INTERVAL: f64 = 300.0;
 /// The default of `slowlog-max-len`.
 const DEFAULT_LENGTH: u64 = 128;
+/// The most entries that the exporter requests with SLOWLOG GET.
+const REQUESTED_ENTRIES: u64 = 32;
+/// The commands that empty the log. Valkey has both.
+const RESETS: [&str; 2] = ["slowlog|reset", "commandlog|reset"];
 
 /// What the slow log of a process has shown so far.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,25 +33,15 @@ enum LogPosition {
     NextId(u64),
 }
 
-/// What the nodes of a cluster have replied to SLOWLOG GET. A node logs each refusal, so only one node is tried.
+/// Whether the ids show all slow commands of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Permission {
+enum Accuracy {
     #[default]
-    NeverTried,
-    Requested,
-    Granted,
-    Refused,
-}
-
-impl Permission {
-    pub(super) fn add_result(&mut self, failure: Option<SlowLogFailure>) {
-        *self = match failure {
-            None => Self::Granted,
-            Some(SlowLogFailure::Failed) if *self == Self::Requested => Self::NeverTried,
-            Some(SlowLogFailure::Failed) => *self,
-            Some(SlowLogFailure::Denied | SlowLogFailure::Unsupported) => Self::Refused,
-        };
-    }
+    Exact,
+    /// Entries may have left the log before they were counted. The count continues with the next entry.
+    Interrupted,
+    /// The ids are no sequence.
+    Uncountable,
 }
 
 /// A poll in which a slow log was due to be read.
@@ -53,6 +49,16 @@ impl Permission {
 struct DuePoll {
     at: MonotonicTime,
     log_length: u64,
+    max_length: u64,
+    /// How often the log had been reset, if the node reports its commands.
+    resets: Option<u64>,
+}
+
+impl DuePoll {
+    fn shows_reset_since(self, earlier: Self) -> bool {
+        let has_run_reset = self.resets.zip(earlier.resets).is_some_and(|(now, then)| now != then);
+        has_run_reset || self.log_length < earlier.log_length
+    }
 }
 
 /// The slow log of one node.
@@ -60,8 +66,11 @@ struct DuePoll {
 pub(super) struct SlowLogTracker {
     position: LogPosition,
     total: u64,
-    /// Whether the log was requested and has not arrived. A poll reads only some logs of a large cluster.
+    accuracy: Accuracy,
+    /// Whether the log was due and has not arrived. A poll reads only some logs of a large cluster.
     is_awaited: bool,
+    /// Whether the log was reset since it was last read.
+    was_reset: bool,
     last_due: Option<DuePoll>,
 }
 
@@ -69,59 +78,102 @@ impl SlowLogTracker {
     /// A new process numbers its entries from 0.
     pub(super) fn follow_restart(&mut self) {
         if self.last_due.is_some() {
-            self.last_due = None;
-            self.position = LogPosition::NextId(0);
+            *self = Self { position: LogPosition::NextId(0), total: self.total, ..Self::default() };
         }
     }
 
-    /// Adds the newest entries, newest first.
-    pub(super) fn add_entries(&mut self, entries: &[SlowCommand]) {
-        self.is_awaited = false;
+    /// Adds the result of SLOWLOG GET. A refused log stays awaited, because the permission can be granted later.
+    pub(super) fn add_reading(&mut self, log: &SlowLog) {
+        self.is_awaited = matches!(log, Err(SlowLogFailure::Denied | SlowLogFailure::Unsupported));
+        let Ok(entries) = log else { return };
 
-        let Some(next) = entries.first().map(|newest| newest.id.saturating_add(1)) else { return };
-        let new = match self.position {
-            LogPosition::NeverSeen => 0,
-            LogPosition::NextId(known) => next.saturating_sub(known),
-            LogPosition::Empty => self.last_due.map_or(0, |due| due.log_length).max(entries.len() as u64),
-        };
-
-        self.position = LogPosition::NextId(next);
-        self.total = self.total.saturating_add(new);
+        if entries.windows(2).any(|pair| pair[0].id != pair[1].id.saturating_add(1)) {
+            self.accuracy = Accuracy::Uncountable;
+        }
+        if self.accuracy != Accuracy::Uncountable {
+            self.add_entries(entries);
+        }
+        self.was_reset = false;
     }
 
-    /// Sets the number of slow commands, and has the log read if it may have new entries.
+    /// Counts the new ones among the newest entries, which begin with the newest.
+    fn add_entries(&mut self, entries: &[SlowCommand]) {
+        let Some(newest) = entries.first() else {
+            if self.was_reset {
+                self.accuracy = Accuracy::Interrupted;
+            }
+            return;
+        };
+
+        let next_id = newest.id.saturating_add(1);
+        let new = match self.position {
+            LogPosition::NeverSeen => Some(0),
+            LogPosition::NextId(known) => next_id.checked_sub(known),
+            LogPosition::Empty => self.count_first_entries(entries.len() as u64, next_id),
+        };
+        self.position = LogPosition::NextId(next_id);
+
+        match new {
+            None => self.accuracy = Accuracy::Interrupted,
+            Some(0) => {}
+            Some(new) => {
+                self.accuracy = Accuracy::Exact;
+                self.total = self.total.saturating_add(new);
+            }
+        }
+    }
+
+    /// The number of entries that an empty log has got, of which so many were `received`; `None` if some may be gone.
+    fn count_first_entries(&self, received: u64, next_id: u64) -> Option<u64> {
+        let due = self.last_due?;
+        let has_all_ids = next_id == due.log_length.max(received);
+        if has_all_ids {
+            return Some(next_id);
+        }
+        if self.was_reset || self.accuracy != Accuracy::Exact {
+            return None;
+        }
+
+        (received < due.max_length.min(REQUESTED_ENTRIES)).then_some(received)
+    }
+
+    /// Sets the number of slow commands, and whether the log may have new entries. A node whose log was never requested is taken to
+    /// refuse it if another node does.
     pub(super) fn update(
         &mut self,
+        view: &ClusterView,
         snapshot: &NodeSnapshot,
-        clock: WallClock,
-        cluster_permission: &mut Permission,
+        is_refused_elsewhere: bool,
         load: &mut NodeLoad,
     ) {
-        let Ok(length) = snapshot.slowlog_length else { return };
+        let Ok(length) = snapshot.slowlog_length else {
+            load.slow_commands = None;
+            load.is_slow_log_outdated = false;
+            return;
+        };
         if length == 0 && matches!(self.position, LogPosition::NeverSeen) {
             self.position =
                 if has_never_dropped_entries(snapshot) { LogPosition::NextId(0) } else { LogPosition::Empty };
         }
 
-        let permission = find_node_permission(snapshot, load, *cluster_permission);
-        let is_counted =
-            permission != Permission::Refused && !matches!(self.position, LogPosition::NeverSeen);
-        load.slow_commands = is_counted.then_some(self.total);
-        load.needs_slow_log |= self.is_awaited;
+        let poll = DuePoll {
+            at: snapshot.queried_at,
+            log_length: length,
+            max_length: find_max_length(snapshot),
+            resets: count_resets(snapshot),
+        };
+        let is_reset = self.last_due.is_some_and(|last| poll.shows_reset_since(last));
+        if is_reset || self.is_due(snapshot, length, view.wall_clock, load) {
+            self.last_due = Some(poll);
+            self.was_reset |= is_reset;
+            self.is_awaited = length > 0 || self.was_reset || load.slow_log.is_some();
+        }
+        load.is_slow_log_outdated = self.is_awaited;
 
-        if matches!(permission, Permission::Refused | Permission::Requested) {
-            return;
-        }
-        if !self.is_due(snapshot, length, clock, load) {
-            return;
-        }
-
-        self.last_due = Some(DuePoll { at: snapshot.queried_at, log_length: length });
-        self.is_awaited = length > 0 || load.slow_log.is_some();
-        load.needs_slow_log |= self.is_awaited;
-        if load.needs_slow_log && permission == Permission::NeverTried {
-            *cluster_permission = Permission::Requested;
-        }
+        let is_readable = load.slow_log.as_ref().map_or(!is_refused_elsewhere, Result::is_ok);
+        let has_useful_ids = poll.max_length > 0 && !view.facts.has_slow_log_per_thread();
+        let is_exact = self.accuracy == Accuracy::Exact && !matches!(self.position, LogPosition::NeverSeen);
+        load.slow_commands = (is_readable && has_useful_ids && is_exact).then_some(self.total);
     }
 
     /// Whether the log, which now has `length` entries, may have changed since it was last due.
@@ -130,29 +182,18 @@ impl SlowLogTracker {
         if length != last.log_length {
             return true;
         }
-        if length == 0 {
-            return false;
+
+        let seconds = snapshot.queried_at.seconds_since(last.at);
+        if matches!(load.slow_log, Some(Err(SlowLogFailure::Failed))) && seconds >= FULL_INTERVAL {
+            return true;
         }
-
-        snapshot.queried_at.seconds_since(last.at) >= choose_interval(snapshot, length, clock, load)
-    }
-}
-
-/// Whether one node allows SLOWLOG GET. If its own replies do not show that, it is taken to be like the rest of the cluster.
-fn find_node_permission(snapshot: &NodeSnapshot, load: &NodeLoad, of_cluster: Permission) -> Permission {
-    match load.slow_log {
-        Some(Ok(_)) => Permission::Granted,
-        Some(Err(SlowLogFailure::Denied | SlowLogFailure::Unsupported)) => Permission::Refused,
-        // A user with one right of administrators probably has the others, too.
-        _ if snapshot.user_names.is_ok() => Permission::Granted,
-        _ => of_cluster,
+        length > 0 && seconds >= choose_interval(snapshot, length, clock, load)
     }
 }
 
 /// The seconds between two readings of a log whose length stays the same.
 fn choose_interval(snapshot: &NodeSnapshot, length: u64, clock: WallClock, load: &NodeLoad) -> f64 {
-    let max_length = snapshot.setting("slowlog-max-len").and_then(|it| it.parse().ok());
-    if length < max_length.unwrap_or(DEFAULT_LENGTH) {
+    if length < find_max_length(snapshot) {
         return QUIET_INTERVAL;
     }
 
@@ -166,7 +207,17 @@ fn choose_interval(snapshot: &NodeSnapshot, length: u64, clock: WallClock, load:
 fn has_never_dropped_entries(snapshot: &NodeSnapshot) -> bool {
     let has_run = |name| snapshot.command_counts.as_ref().is_some_and(|counts| counts.find(name).is_some());
     has_run("cluster|info")
-        && !has_run("slowlog|reset")
+        && count_resets(snapshot) == Some(0)
         && !has_run("config|resetstat")
-        && snapshot.setting("slowlog-max-len") != Some("0")
+        && find_max_length(snapshot) > 0
+}
+
+fn count_resets(snapshot: &NodeSnapshot) -> Option<u64> {
+    let counts = snapshot.command_counts.as_ref()?;
+    let calls = RESETS.iter().filter_map(|name| counts.find(name)).map(|it| it.count(CallField::Calls));
+    Some(calls.fold(0, u64::saturating_add))
+}
+
+fn find_max_length(snapshot: &NodeSnapshot) -> u64 {
+    snapshot.unsigned_setting("slowlog-max-len").unwrap_or(DEFAULT_LENGTH)
 }

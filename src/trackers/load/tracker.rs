@@ -11,7 +11,7 @@ use super::busy_time::{BusyReading, CommandReading};
 use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
-use super::slow_log::{Permission, SlowLogTracker};
+use super::slow_log::SlowLogTracker;
 use super::stall_causes::{FoundStall, Period};
 use super::stalls::{RecentStalls, find_shortest_stall};
 use super::time_use::measure_time_use;
@@ -25,7 +25,7 @@ use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::parse::slow_log::SlowLog;
+use rce_cluster::parse::slow_log::{SlowLog, SlowLogFailure};
 
 /// The load is measured over 15 seconds. Polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
@@ -59,8 +59,9 @@ pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
     #[serde(skip)]
     processes: BTreeMap<NodeId, Box<ProcessLoad>>,
+    /// Whether the last reply of any node to SLOWLOG GET was a refusal.
     #[serde(skip)]
-    slow_log_permission: Permission,
+    is_slow_log_refused: bool,
 }
 
 impl LoadTracker {
@@ -107,12 +108,7 @@ impl LoadTracker {
                 process.update_saturation(snapshot.queried_at, limits);
             }
 
-            process.slow_log.update(
-                snapshot,
-                view.wall_clock,
-                &mut self.slow_log_permission,
-                &mut process.load,
-            );
+            process.slow_log.update(view, snapshot, self.is_slow_log_refused, &mut process.load);
             if process.has_new_slow_log {
                 process.has_new_slow_log = false;
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
@@ -127,9 +123,12 @@ impl LoadTracker {
 
     /// Stores the slow log of a node, for the next polls.
     pub(crate) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
-        self.slow_log_permission.add_result(log.as_ref().err().copied());
+        if log != Err(SlowLogFailure::Failed) {
+            self.is_slow_log_refused = log.is_err();
+        }
+
         if let Some(process) = self.processes.get_mut(&node) {
-            process.slow_log.add_entries(log.as_deref().unwrap_or_default());
+            process.slow_log.add_reading(&log);
             process.load.slow_log = Some(log);
             process.has_new_slow_log = true;
         }

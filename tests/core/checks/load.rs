@@ -6,6 +6,7 @@ mod changes;
 mod repeated_stalls;
 mod replies;
 mod saturation;
+mod slow_commands;
 mod slow_nodes;
 mod stalls;
 pub(super) mod workload;

@@ -87,3 +87,34 @@ fn pings_are_off_by_the_setting_and_where_they_cost_money() {
         });
     }
 }
+
+#[test]
+fn further_connections_leave_the_last_places_to_clients() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
+    let node = cluster.primary(0);
+    let exporter = watch(node, ["5s", "4s"], "connection_probes: false");
+    let count_open = || cluster.cli(node, &["CLIENT", "LIST"]).matches("name=redis-cluster-exporter").count();
+    let freeze = || {
+        cluster.stop(node);
+        sleep(Duration::from_secs(1));
+        cluster.resume(node);
+    };
+    await_that("a node with room gets further connections", || {
+        freeze();
+        count_open() >= 3
+    });
+
+    cluster.cli(node, &["CONFIG", "SET", "maxclients", "20"]);
+    await_that("they are closed", || count_open() == 1);
+
+    let count_received = || cluster.number(node, &["INFO", "stats"], "total_connections_received");
+    await_that("only redis-cli connects around a stall", || {
+        let before = count_received();
+        freeze();
+        exporter.fresh();
+        count_received() == before + 1.0
+    });
+}

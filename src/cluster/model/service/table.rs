@@ -306,7 +306,7 @@ static TAIR: Service = Service {
     ..SELF_HOSTED_ROW
 };
 
-static DRAGONFLY: Service = Service {
+pub(super) static DRAGONFLY: Service = Service {
     name: "dragonfly",
     title: "Dragonfly",
     refused_commands: refused_commands::DRAGONFLY,
