@@ -90,6 +90,16 @@ def index_item(client: Any) -> bool:
     return False
 
 
+def issue_tokens(client: Any) -> bool:
+    """Writes tokens that all expire at the next full minute. By then, they are most of the keys of the cache."""
+    end = (int(time.time()) // 60 + 1) * 60
+    pipeline = client.pipeline()
+    for _ in range(50):
+        pipeline.set(f"token:{random.getrandbits(40)}", 1, exat=end)
+    pipeline.execute()
+    return False
+
+
 def fill_cache(client: Any) -> None:
     """Leaves the cache as after a long run: full, and with counters that show its steady hit rate."""
     for _ in range(500):
@@ -130,6 +140,7 @@ def main(name: str) -> None:
         workers=[(flush_buffer, 6, False), (send_heartbeat, 2, False), (send_mail, 20, False)],
         batch=[(write_report, 10, False)],
         indexer=[(index_item, 150, False), (index_item, 150, False)],
+        tokens=[(issue_tokens, 6, False)],
         queue=[(pass_order, 80, False)],
     )
     for request, per_second, follows_visitors in tasks[name]:

@@ -12,7 +12,7 @@ URGENT = ("P1", "P2")
 SETTLE_SECONDS = 30  # after planned work
 LONGEST_GAP_SECONDS = 30  # in the record of polls, of alerts, and of the requests of an application
 SERVICES = ["catalogue", "workers", "queue", "api", "sessions"]
-JOBS = ["batch", "indexer"]
+JOBS = ["batch", "indexer", "tokens"]
 # The share of the requests of one application that may fail or take more than a second.
 BAD_SHARE, BAD_SHARE_DURING_WORK = 0.001, 0.02
 

@@ -1,4 +1,4 @@
-"""The planned work: a rolling restart and a new shard, both by the plans of the exporter."""
+"""The planned work: a new disk for a replica, and a rolling restart and a new shard by the plans of the exporter."""
 
 import json
 import shlex
@@ -52,6 +52,16 @@ class Maintenance:
         starts = [lab.background(start_after_exit, node) for node in self.nodes]
         self.run_command(f"rolling-restart {self.seed} restart-node")
         lab.until(lambda: not any(start.is_alive() for start in starts))
+
+    def replace_disk_of_replica(self) -> None:
+        """Restarts a replica without its keys, so that it needs a full sync."""
+        replica = next(node for node in self.nodes if "role:slave" in node("INFO", "replication"))
+        replica.process.terminate()
+        replica.process.wait(60)
+        (replica.dir / "dump.rdb").unlink(missing_ok=True)
+
+        start_after_exit(replica)
+        lab.until(lambda: "link_status:up" in replica("INFO", "replication"), 120)
 
     def add_shard(self) -> None:
         acl_command = servers.find_acl_command(self.binary, self.server)

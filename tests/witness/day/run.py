@@ -41,6 +41,9 @@ def run_day(binary: str, folder: Path, out: Path, server: str, seconds: int, ign
     lab.background(applications.follow_schedule, start, seconds)
     # The time, the name, the action, and whether it is planned work.
     events: list[tuple[float, str, Callable[[], object], bool]] = [
+        (schedule.TOKENS_START, "expiring tokens", lambda: applications.start_job("tokens"), False),
+        (schedule.FULL_SYNC, "full sync", maintenance.replace_disk_of_replica, True),
+        (schedule.TOKENS_END, "end of tokens", lambda: applications.stop("tokens"), False),
         (schedule.DEPLOYMENT, "deployment", applications.deploy, False),
         (schedule.BATCH_START, "batch job", lambda: applications.start_job("batch"), False),
         (schedule.BATCH_END, "end of batch job", lambda: applications.stop("batch"), False),

@@ -7,6 +7,8 @@ VISITORS = [(0, 0.2), (0.08, 0.6), (0.12, 1), (0.18, 1), (0.22, 0.6), (0.68, 0.6
 DEPLOYMENT, BATCH_START, BATCH_END, ROLLING_RESTART, NEW_SHARD = 0.24, 0.28, 0.38, 0.44, 0.56
 # One run of the indexer ends as the rolling restart begins, and one at night, when it is almost all of the traffic.
 INDEXER_RUNS = [(0.39, 0.44), (0.76, 0.83)]
+# A replica has a full sync while many keys expire.
+TOKENS_START, FULL_SYNC, TOKENS_END = 0.09, 0.15, 0.21
 QUEUE_RESTS = [(0.13, 0.23), (0.43, 0.52), (0.78, 0.95)]
 NIGHT, MORNING = 0.73, 0.92
 
