@@ -11,6 +11,7 @@ mod follow_ups;
 mod harm;
 mod incident;
 mod joining;
+mod losses;
 mod request_sum;
 mod samples;
 mod service_totals;
@@ -127,6 +128,7 @@ impl Incidents {
             Arc::make_mut(incident).follow_findings(&findings, absence, poll);
         }
         self.distribute_samples(poll, outage);
+        losses::assign_losses(&mut self.all, poll);
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).finish_poll(&findings, poll);
         }

@@ -1,10 +1,8 @@
-//! Adds to an incident what has happened next to its findings: the events of the log, and lost keys.
+//! Adds to an incident what has happened next to its findings: the events of the log.
 
 use super::PollFacts;
 use super::incident::{Incident, MAX_CHANGES, MAX_EVENTS};
-use super::samples::LOOKBACK;
 use super::timeline::{Entry, shorten};
-use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::event_log::TopologyChange;
 use rce_trackers::migrations::Reshard;
 
@@ -41,34 +39,5 @@ impl Incident {
         } else {
             self.events.add(entry, MAX_EVENTS);
         }
-    }
-
-    /// Keeps the highest number of keys that were missing at the same time.
-    pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
-        let view = poll.view;
-        let summary = poll.summary;
-        let since = self.started_at.minus(LOOKBACK);
-
-        let mut lost: u64 = 0;
-        for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
-            let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
-            lost = lost.saturating_add(loss.keys_before.saturating_sub(left));
-        }
-        for loss in summary.moved_losses.iter().filter(|loss| loss.seen_at >= since) {
-            lost = lost.saturating_add(loss.keys_before.saturating_sub(loss.keys_after));
-        }
-        for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss && flush.seen_at >= since) {
-            lost = lost.saturating_add(flush.keys);
-        }
-        self.lost_keys = self.lost_keys.max(lost);
-
-        let writes = summary.times.nodes.lost_writes.values().filter(|loss| loss.seen_at >= since);
-        self.lost_writes =
-            self.lost_writes.max(writes.map(|loss| loss.commands).fold(0, u64::saturating_add));
-        self.had_split_brain |= summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();
-
-        let is_every_shard_back =
-            view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
-        self.are_keys_compared = self.is_start_known && is_every_shard_back;
     }
 }

@@ -106,9 +106,15 @@ pub struct Incident {
     pub(crate) are_keys_compared: bool,
     /// Whether two primaries took writes for the same slots. Those of one of them are lost, and nothing counts them.
     pub(crate) had_split_brain: bool,
-    /// The write commands that former primaries are proven to have lost.
+    /// The write commands that primaries are proven to have lost.
     #[serde(default)]
     pub lost_writes: u64,
+    /// The polls that first showed the losses which it counts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) own_losses: Vec<MonotonicTime>,
+    /// Whether another incident counts a loss of its time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_loss_elsewhere: bool,
     pub changes_before: Timeline,
     pub events: Timeline,
     #[serde(default)]
@@ -159,6 +165,8 @@ impl Incident {
             chart: Chart::new(first.since.minus(LOOKBACK.max(poll.interval * 2)), poll.interval),
             lost_keys: 0,
             lost_writes: 0,
+            own_losses: Vec::new(),
+            has_loss_elsewhere: false,
             are_keys_compared: false,
             had_split_brain: false,
             changes_before: Timeline::default(),
@@ -354,8 +362,7 @@ impl Incident {
         self.update_changes(&own);
         self.follow_ups.update(&own, poll);
 
-        let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
-        if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
+        if self.takes_events(now) {
             self.add_events(poll);
             self.count_lost_keys(poll);
         }
@@ -366,6 +373,12 @@ impl Incident {
         if self.is_final {
             self.chart.cut_after(self.find_chart_end());
         }
+    }
+
+    /// Whether what happens now belongs in its record.
+    pub(super) fn takes_events(&self, now: MonotonicTime) -> bool {
+        let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
+        self.is_current(now) || self.harm.is_ongoing() || has_just_ended
     }
 
     /// The chart up to shortly after the end.

@@ -154,6 +154,7 @@ impl Incident {
             0 if self.had_split_brain => {
                 "Writes to one of two primaries are lost, unless somebody has restored them.".to_owned()
             }
+            0 if self.has_loss_elsewhere => "Another incident of that time has a loss of data.".to_owned(),
             0 if self.are_keys_compared => "No shard lost its keys.".to_owned(),
             0 => "It is not known whether keys were lost.".to_owned(),
             1 => "1 key was lost.".to_owned(),

@@ -15,3 +15,8 @@ pub(super) use last_copies::{
     find_primary_with_loss, find_replicas_that_cannot_save, may_have_last_copy, needs_protection,
     persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
 };
+
+/// Whether the check with this code reports keys or writes that are gone.
+pub fn reports_losses(code: &str) -> bool {
+    [data_lost::CHECK.code, keys_flushed::CHECK.code].contains(&code)
+}

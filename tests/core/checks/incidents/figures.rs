@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{Each, Shop, USUAL, find_only_incident, to_seconds};
+use super::{Each, Shop, USUAL, find_only_incident, list_incidents, to_seconds};
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::{failed, restarted};
 use crate::common::scenario::CheckedPoll;
@@ -177,6 +177,19 @@ fn lost_keys_are_counted() {
     let incident = find_only_incident(&shop.poll(emptied, &USUAL, &USUAL, 6));
     assert!(keys > Some(1000));
     assert_eq!(incident["lost_keys"], json!({ "count": keys, "basis": "estimated" }));
+}
+
+#[test]
+fn lost_keys_are_only_in_the_record_of_their_finding() {
+    let mut shop = Shop::open();
+    let without_replica = failed(shop.healthy.clone(), "r2");
+    shop.poll(without_replica.clone(), &USUAL, &USUAL, 64);
+
+    let checked = shop.poll(restarted(without_replica, "m1", 0), &USUAL, &USUAL, 6);
+    let [loss, other] = &list_incidents(&checked)[..] else { panic!("two records are expected") };
+    assert_eq!(loss["lost_keys"]["count"], 16_727);
+    assert_eq!(other["lost_keys"]["count"], 0);
+    assert!(!other["summary"].as_str().unwrap().contains("No shard lost"), "{other:#}");
 }
 
 #[test]

@@ -1,0 +1,98 @@
+//! Gives each loss of keys or writes to one incident, so that no two records count it.
+//!
+//! A loss is known by the poll that first showed it. The findings that a check opens in one poll belong to one incident, too.
+
+use std::sync::Arc;
+
+use super::PollFacts;
+use super::incident::Incident;
+use super::samples::LOOKBACK;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::reports_losses;
+
+/// Keys or writes that are missing now.
+struct Loss {
+    seen_at: MonotonicTime,
+    keys: u64,
+    writes: u64,
+}
+
+impl Loss {
+    fn from_keys(seen_at: MonotonicTime, keys: u64) -> Self {
+        Self { seen_at, keys, writes: 0 }
+    }
+}
+
+fn list_losses(poll: &PollFacts<'_>) -> Vec<Loss> {
+    let summary = poll.summary;
+    let mut losses = Vec::new();
+
+    for (id, loss) in &summary.data_losses {
+        let left = poll.view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
+        losses.push(Loss::from_keys(loss.seen_at, loss.keys_before.saturating_sub(left)));
+    }
+    for loss in &summary.moved_losses {
+        losses.push(Loss::from_keys(loss.seen_at, loss.keys_before.saturating_sub(loss.keys_after)));
+    }
+    for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss) {
+        losses.push(Loss::from_keys(flush.seen_at, flush.keys));
+    }
+    for loss in summary.times.nodes.lost_writes.values() {
+        losses.push(Loss { seen_at: loss.seen_at, keys: 0, writes: loss.commands });
+    }
+    losses
+}
+
+/// Gives each new loss to the incident that has its finding. If its check is turned off, the newest incident gets it.
+pub(super) fn assign_losses(incidents: &mut [Arc<Incident>], poll: &PollFacts<'_>) {
+    let losses = list_losses(poll);
+    for loss in &losses {
+        if incidents.iter().any(|incident| incident.own_losses.contains(&loss.seen_at)) {
+            continue;
+        }
+
+        let open =
+            incidents.iter_mut().filter(|it| it.takes_events(poll.view.polled_at) && it.is_in_time(loss));
+        let Some(home) = open.max_by_key(|incident| incident.find_last_loss_finding()) else { continue };
+        let own = &mut Arc::make_mut(home).own_losses;
+        own.retain(|seen_at| losses.iter().any(|present| present.seen_at == *seen_at));
+        own.push(loss.seen_at);
+    }
+}
+
+impl Incident {
+    fn is_in_time(&self, loss: &Loss) -> bool {
+        !self.is_final && loss.seen_at >= self.started_at.minus(LOOKBACK)
+    }
+
+    /// When the newest of its open findings about a loss began.
+    fn find_last_loss_finding(&self) -> Option<MonotonicTime> {
+        let parts = self.parts.iter().filter(|(code, _)| reports_losses(code));
+        parts.flat_map(|(_, part)| &part.open).copied().max()
+    }
+
+    /// Keeps the highest number of keys that were missing at the same time.
+    pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
+        let mut keys: u64 = 0;
+        let mut writes: u64 = 0;
+        for loss in list_losses(poll) {
+            if self.own_losses.contains(&loss.seen_at) {
+                keys = keys.saturating_add(loss.keys);
+                writes = writes.saturating_add(loss.writes);
+            } else if self.is_in_time(&loss) {
+                self.has_loss_elsewhere = true;
+            }
+        }
+
+        self.lost_keys = self.lost_keys.max(keys);
+        self.lost_writes = self.lost_writes.max(writes);
+        self.had_split_brain |=
+            poll.summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();
+
+        let view = poll.view;
+        let is_every_shard_back =
+            view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
+        self.are_keys_compared = self.is_start_known && is_every_shard_back;
+    }
+}
