@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `presence.rs`, `liveness.rs` | Who reaches a node, and does it still work? |
 //! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? How many keys must be missing for a loss? |
+//! | `missing_keys.rs` | Does a replica lack keys that its offset promises? |
 //! | `loaded_keys.rs` | With which keys has a server started? |
 //! | `histories.rs` | Has a history writes that a node lacks? |
 //! | `votes.rs` | Do enough primaries vote? |
@@ -23,6 +24,7 @@ mod histories;
 mod liveness;
 mod loaded_keys;
 mod loss_threshold;
+mod missing_keys;
 mod presence;
 mod ranking;
 mod setting_effects;
@@ -37,7 +39,7 @@ pub use copies::{
 pub use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,
     failover_candidates, find_promotion_blocker, has_missed_promotion, is_missed_by_primary,
-    link_down_reason, replicas_in_sync, replicas_of,
+    link_down_reason, list_complete_replicas, replicas_in_sync, replicas_of,
 };
 pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub use histories::Histories;
@@ -46,6 +48,7 @@ pub use loaded_keys::{
     count_keys_at_start, has_imported_keys, has_orphans_from_file, has_started_without_file,
 };
 pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
+pub use missing_keys::{MissingKeys, find_missing_keys, lacks_keys_of};
 pub use presence::Presence;
 pub use ranking::{is_better_copy, rank_for_handover, rank_replicas};
 pub use setting_effects::find_harm;

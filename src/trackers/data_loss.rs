@@ -11,6 +11,7 @@ mod lost_keys;
 mod lost_writes;
 mod orphaned_keys;
 mod position;
+mod rollbacks;
 
 pub use absences::{Absence, MIGRATING_COMMANDS};
 pub(super) use absences::{AbsenceTracker, LossFacts};
@@ -29,3 +30,4 @@ pub use lost_writes::LostWrites;
 pub(super) use lost_writes::WriteHistory;
 pub use orphaned_keys::OrphanedKeys;
 pub(super) use orphaned_keys::update_orphaned_keys;
+pub(super) use rollbacks::RollbackTracker;

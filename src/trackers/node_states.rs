@@ -2,7 +2,8 @@
 //! explain why a node has fallen silent, and what it loses when it changes its role or returns.
 //!
 //! - What it was doing before it fell silent.
-//! - Which writes it has accepted as a primary. Reported by `data_lost` if its successor lacks them.
+//! - Which writes it has accepted as a primary. Reported by `data_lost` if its successor or its snapshot lacks them.
+//! - Whether its replication link is unstable, and whether it lacked most keys of its primary. It is no failover candidate then.
 //! - By which address it calls itself. Reported by `address_lost`.
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
@@ -24,7 +25,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::data_loss::{ClientWrites, LastWrites, LostWrites, Replicated, WriteHistory, update_last_writes};
+use super::data_loss::{
+    ClientWrites, LastWrites, LostWrites, Replicated, RollbackTracker, WriteHistory, update_last_writes,
+};
+use super::replication::{LinkHistory, UnstableLink};
 use super::settings::{EMERGENCY_VALUES, Outages};
 pub use memory_growth::Contents;
 use memory_growth::MemoryGrowth;
@@ -36,6 +40,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::shard::find_missing_keys;
 use save_times::StoredSaveTimes;
 use work::LastWork;
 pub use work::Work;
@@ -68,6 +73,15 @@ struct NodeState {
     work: LastWork,
     #[serde(skip)]
     writes: WriteHistory,
+    #[serde(skip)]
+    rollbacks: RollbackTracker,
+    #[serde(skip)]
+    link: LinkHistory,
+    #[serde(skip)]
+    unstable_link: Option<UnstableLink>,
+    /// Whether it lacked most keys when it was last compared with its primary.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    lacks_keys: bool,
     /// Its last loss of writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     lost_writes: Option<LostWrites>,
@@ -119,8 +133,12 @@ pub struct NodeStates {
     pub replicated: BTreeMap<NodeId, Replicated>,
     /// What a node was doing at its last reply before its latest silence.
     pub work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
-    /// The last loss of writes of each former primary.
+    /// The last loss of writes of each present or former primary.
     pub lost_writes: BTreeMap<NodeId, LostWrites>,
+    /// The replicas whose links are unstable in this poll.
+    pub unstable_links: BTreeMap<NodeId, UnstableLink>,
+    /// The replicas that lacked most keys when they were last compared with their primaries.
+    pub lacking_keys: BTreeSet<NodeId>,
     /// The availability zones of the nodes that do not reply.
     pub last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.
@@ -148,7 +166,8 @@ impl NodeStateTracker {
             let node = self.nodes.entry(member.id).or_default();
             update_last_writes(&mut node.last_writes, member, view, writes);
             node.work.update(view, member, facts);
-            node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
+            node.update_lost_writes(view, member);
+            node.update_replication(view, member);
             node.has_old_address = update_own_address(&mut node.own_address, member);
             node.keys = StoredSaveTimes::default();
             node.memory.update(member, view.polled_at);
@@ -213,6 +232,11 @@ impl NodeStateTracker {
             states.work_before_silence.extend(node.work.before_silence.clone().map(|work| (*id, work)));
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
 
+            states.unstable_links.extend(node.unstable_link.map(|link| (*id, link)));
+            if node.lacks_keys {
+                states.lacking_keys.insert(*id);
+            }
+
             if let Some(zone) = &node.zone
                 && view.member(*id).is_some_and(|it| it.info().is_none())
             {
@@ -234,6 +258,21 @@ impl NodeStateTracker {
 }
 
 impl NodeState {
+    fn update_lost_writes(&mut self, view: &ClusterView, member: &Member) {
+        // A rollback is measured with the writes of the old process, which the second call forgets.
+        let rolled_back = self.rollbacks.update(view, member, &self.writes);
+        let discarded = self.writes.update(view, member);
+        self.lost_writes = rolled_back.or(discarded).or(self.lost_writes);
+    }
+
+    fn update_replication(&mut self, view: &ClusterView, member: &Member) {
+        self.unstable_link = self.link.update(view, member);
+
+        if view.primary_of(member).is_none_or(|primary| primary.is_replicated_by(member)) {
+            self.lacks_keys = find_missing_keys(view, member).is_some();
+        }
+    }
+
     fn update_state_failure(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
         let Ok(info) = &snapshot.cluster_info else { return };
         let may_be_older = !std::mem::replace(&mut self.has_reported_state, true);

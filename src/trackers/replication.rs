@@ -1,15 +1,18 @@
 //! Replication lag and full syncs.
 //!
-//! Other modules may read the lag and the full syncs.
+//! Other modules may read the lag, the unstable links and the full syncs.
 
 mod facts;
 mod full_syncs;
 mod lag;
 mod offsets;
 mod progress;
+mod unstable_links;
 
 pub use facts::{LagDetails, StreamRates};
 pub(super) use full_syncs::FullSyncTracker;
 pub use full_syncs::FullSyncs;
 pub(super) use lag::ReplicationTracker;
 pub use lag::{LagSource, ReplicationLag};
+pub(super) use unstable_links::LinkHistory;
+pub use unstable_links::{PartialResyncs, UnstableLink};

@@ -2,6 +2,7 @@
 
 use super::election::replicas_in_sync;
 use super::liveness::is_serving;
+use super::missing_keys::find_missing_keys;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::eviction::Eviction;
@@ -92,7 +93,7 @@ impl MemoryUse {
 /// A way in which a replica would serve worse than its primary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Weakness {
-    /// Whether it would delete keys. Otherwise it would refuse clients.
+    /// Whether it lacks keys, or would delete some. Otherwise it would refuse clients.
     pub(crate) loses_keys: bool,
     /// One sentence with the node and the values.
     pub text: String,
@@ -101,7 +102,12 @@ pub struct Weakness {
 /// The weaknesses of a replica, the worst first. Its primary need not reply.
 pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
     let primary = view.primary_of(replica).filter(|primary| primary.is_up() && primary.is_primary());
-    let mut weaknesses = Vec::from_iter(find_lack_of_memory(view, replica, primary));
+    let mut weaknesses = Vec::new();
+    if let Some(missing) = find_missing_keys(view, replica) {
+        let text = format!("{replica} {}, so clients would miss the others.", missing.describe());
+        weaknesses.push(Weakness { loses_keys: true, text });
+    }
+    weaknesses.extend(find_lack_of_memory(view, replica, primary));
 
     let mut texts = Vec::new();
     if replica.has_failed_to_save() && !primary.is_some_and(Member::has_failed_to_save) {

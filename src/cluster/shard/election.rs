@@ -1,5 +1,6 @@
 //! Whether a replica would be elected if its primary failed.
 
+use super::missing_keys::find_missing_keys;
 use super::votes::Votes;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::situation;
@@ -46,6 +47,14 @@ pub fn replicas_in_sync<'a>(view: &'a ClusterView, primary: &Member) -> impl Ite
     failover_candidates(view, primary)
         .filter(|replica| !view.is_flagged(replica) && link_down_reason(replica).is_none())
         .filter(|replica| !view.has_never_acknowledged(replica))
+}
+
+/// The replicas in sync that also have the keys of their primary.
+pub fn list_complete_replicas<'a>(
+    view: &'a ClusterView,
+    primary: &Member,
+) -> impl Iterator<Item = &'a Member> {
+    replicas_in_sync(view, primary).filter(|replica| find_missing_keys(view, replica).is_none())
 }
 
 /// Whether a replica does not report its link, and its primary reports too few replicas online for it to be one of them. The numbers
@@ -121,6 +130,10 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
             "link_is_down",
             "it has not synced since it came from another shard",
         ));
+    }
+    if let Some(missing) = find_missing_keys(view, replica) {
+        let why = format!("it {}", missing.describe());
+        return Some(PromotionBlocker::new(situation::REPLICA_LACKS_KEYS, why));
     }
 
     // Before its first sync a replica reports an offset of -1, 0 or 1, depending on the version. So does a replica that

@@ -4,16 +4,23 @@ use std::cmp::{Ordering, Reverse};
 
 use super::capacity::list_weaknesses;
 use super::copies::compare_copies;
+use super::missing_keys::lacks_keys_of;
 use crate::model::cluster_view::{ClusterView, Member};
 
-/// Whether `other` has provably later writes than `node`, and would keep them as a primary. A copy without keys is never better.
+/// Whether `other` has provably more writes than `node`, and would keep them as a primary. A copy without keys is never better.
 pub fn is_better_copy(view: &ClusterView, other: &Member, node: &Member) -> bool {
-    other.count_shard_keys().is_some_and(|keys| keys > 0)
-        && compare_copies(other, node) == Some(Ordering::Greater)
-        && (!would_evict(view, other) || would_evict(view, node))
+    let has_more_writes = match compare_copies(other, node) {
+        Some(Ordering::Greater) => !lacks_keys_of(other, node),
+        Some(Ordering::Equal) => lacks_keys_of(node, other),
+        Some(Ordering::Less) | None => false,
+    };
+
+    has_more_writes
+        && other.count_shard_keys().is_some_and(|keys| keys > 0)
+        && (!would_lose_keys(view, other) || would_lose_keys(view, node))
 }
 
-fn would_evict(view: &ClusterView, replica: &Member) -> bool {
+fn would_lose_keys(view: &ClusterView, replica: &Member) -> bool {
     list_weaknesses(view, replica).iter().any(|weakness| weakness.loses_keys)
 }
 

@@ -14,9 +14,9 @@ pub(super) mod replicas_missing;
 pub(super) mod too_few_primaries;
 
 pub(super) use failover_progress::is_failover_under_way;
-pub use promotion::find_lag;
 pub(super) use promotion::{
     Candidates, describe_incompatible_versions, group_candidates, has_missed_writes, replicas_for_handover,
 };
+pub use promotion::{describe_broken_link, find_lag};
 pub use redundancy::{DOMAINS, Redundancy, count_survived_failures};
 pub use too_few_primaries::find_too_few_voters;

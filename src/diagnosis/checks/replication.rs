@@ -8,6 +8,7 @@ mod lag_causes;
 mod lag_finding;
 mod lag_limits;
 mod lagging_replica;
+mod missing_keys;
 pub(super) mod replica_link_down;
 pub(super) mod replica_orphaned;
 mod replication_buffers;

@@ -69,7 +69,7 @@ pub enum Operation {
     Forget(Forget),
     /// Introduce nodes to a node of the cluster
     Meet(Meet),
-    /// Reset a replica that has fallen back to SYNC, and let it replicate again
+    /// Reset a replica that uses SYNC or lacks keys, and let it replicate again
     Resync(Resync),
     /// Copy the function libraries of one node to others
     CopyFunctions(CopyFunctions),

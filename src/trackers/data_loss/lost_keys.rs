@@ -77,6 +77,11 @@ impl KeyCounts {
     }
 }
 
+/// The keys of a node that it may not evict, and that do not expire soon.
+pub(super) fn count_lasting_keys(snapshot: &NodeSnapshot) -> Option<u64> {
+    Some(KeyCounts::from_snapshot(snapshot)?.remaining_after(0.0))
+}
+
 /// An owner of slots, and the keys in them at its last reply.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct SlotOwner {
@@ -293,9 +298,9 @@ fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnaps
         if !has_older_file && !has_started_without_file(primary) {
             return None;
         }
-        KeyCounts::from_snapshot(replica.snapshot.as_deref()?)
+        count_lasting_keys(replica.snapshot.as_deref()?)
     });
-    keys.map(|keys| keys.remaining_after(0.0)).max()
+    keys.max()
 }
 
 /// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then

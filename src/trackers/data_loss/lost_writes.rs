@@ -26,13 +26,13 @@ const SAVING_COMMANDS: [&str; 2] = ["dump", "bgsave"];
 /// Writes that are gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LostWrites {
-    /// The primary that the node has copied.
+    /// The primary that the node has copied, or the node itself if it has restarted from an older snapshot.
     pub new_primary: NodeId,
     /// The lowest number of write commands.
     pub commands: u64,
     /// Their lowest size in the replication stream.
     pub bytes: u64,
-    /// A time before the first of them, and the last poll that showed the node as a primary.
+    /// A time before the first of them, and the last poll that showed the node as a primary, or the time of its restart.
     pub after: MonotonicTime,
     pub until: MonotonicTime,
     /// The first poll that showed the loss.
@@ -96,6 +96,17 @@ impl WriteHistory {
             return None;
         }
         as_primary.find_loss(primary, view.polled_at)
+    }
+
+    /// The lowest number of write commands that have followed an offset.
+    pub(super) fn count_writes_after(&self, offset: u64) -> u64 {
+        let first = self.marks.iter().find(|mark| mark.offset >= offset);
+        first.zip(self.marks.last()).map_or(0, |(first, last)| last.calls.writes - first.calls.writes)
+    }
+
+    /// The latest known time at which the node had not passed an offset.
+    pub(super) fn find_time_before(&self, offset: u64) -> Option<MonotonicTime> {
+        self.marks.iter().rfind(|mark| mark.offset <= offset).map(|mark| mark.at)
     }
 
     fn follow_primary(&mut self, snapshot: &NodeSnapshot, own: &Replication, now: MonotonicTime) {
@@ -163,7 +174,7 @@ impl WriteHistory {
         let (offset, until) = self.last;
         let loss = LostWrites {
             new_primary: primary.id,
-            commands: self.marks.last()?.calls.writes - first.calls.writes,
+            commands: self.count_writes_after(shared),
             bytes: offset.saturating_sub(shared),
             after: self.marks[index.saturating_sub(1)].at,
             until,

@@ -54,6 +54,9 @@ pub const PAST_EVENTS: [(&str, &str); 21] = [
     ("data_lost", ""),
 ];
 
+/// The checks that report a replication link which does not work.
+const LINK_CHECKS: [&str; 3] = ["replica_link_down", "replicas_missing", "failover_not_ready"];
+
 /// An exporter that started in the middle of the scenario.
 struct LateExporter {
     history: History,
@@ -137,7 +140,15 @@ fn assert_nothing_is_taken_for_fine(
     exporter: &LateExporter,
     what: &str,
 ) {
-    for (code, finding) in list_findings(full) {
+    // One poll cannot show that a link which is up is unstable. The lag is reported or unknown in its place.
+    let misses_breaks = exporter.polls == 1 && !full.history.times.nodes.unstable_links.is_empty();
+    let is_linked = late.view.members.iter().all(|node| node.link().is_none_or(|link| link.up));
+
+    for (mut code, finding) in list_findings(full) {
+        if misses_breaks && is_linked && LINK_CHECKS.contains(&code) {
+            code = "replication_lag";
+        }
+
         let state =
             &late.check_results.iter().find(|it| it.check.code == code).expect("the same checks").state;
         let is_expected = is_shown(code, finding, full, late) || exporter.stored.contains(&code);

@@ -9,5 +9,6 @@ mod moved_replicas;
 mod orphaned_keys;
 mod persistence;
 mod rescues;
+mod rollbacks;
 mod stopped_shards;
 mod unseen_copies;

@@ -6,6 +6,8 @@ mod lag;
 mod lag_age;
 mod lag_causes;
 mod links;
+mod missing_keys;
 mod replicas;
 mod stream;
 mod sync_fallback;
+mod unstable_links;

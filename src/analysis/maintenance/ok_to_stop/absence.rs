@@ -12,9 +12,9 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::plural::{choose_form, format_count, format_count_with};
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::{
-    HandoverObstacle, Promotion, check_promotion, find_handover_obstacle, link_down_reason, rank_for_handover,
+    HandoverObstacle, Promotion, check_promotion, find_handover_obstacle, rank_for_handover,
 };
-use rce_diagnosis::checks::failover::find_lag;
+use rce_diagnosis::checks::failover::{describe_broken_link, find_lag};
 use rce_diagnosis::checks::replication::find_replication_lag;
 
 impl StopSimulation<'_> {
@@ -101,14 +101,14 @@ impl StopSimulation<'_> {
         match check_promotion(self.context.view, member) {
             Promotion::Blocked(blocker) => Some(blocker.why),
             Promotion::Unknown => Some("it does not reply to this exporter".to_owned()),
-            Promotion::Possible => link_down_reason(member),
+            Promotion::Possible => describe_broken_link(&self.context, member),
         }
     }
 
     /// Whether a replica receives and acknowledges the writes of its primary.
     fn is_connected(&self, replica: usize) -> bool {
         let member = &self.context.view.members[replica];
-        let is_receiving = member.is_up() && link_down_reason(member).is_none();
+        let is_receiving = member.is_up() && describe_broken_link(&self.context, member).is_none();
         self.restarted.contains(&replica)
             || (is_receiving && !self.context.view.has_never_acknowledged(member))
     }
@@ -259,7 +259,8 @@ impl StopSimulation<'_> {
         let member = self.member(replica);
         match find_handover_obstacle(view, member, &[], find_lag(&self.context, member)) {
             Some(HandoverObstacle::NotReady(_)) => self.restarted.contains(&replica) || member.owns_slots(),
-            obstacle => obstacle.is_none(),
+            Some(HandoverObstacle::Harmful(_)) => false,
+            None => self.is_connected(replica),
         }
     }
 }

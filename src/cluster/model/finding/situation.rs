@@ -12,6 +12,9 @@ pub const FAILOVER_IS_DISABLED: &str = "failover_is_disabled";
 /// The situation in which a node rejects the login of the exporter.
 pub const LOGIN_REJECTED: &str = "login_rejected";
 
+/// The situation in which a replica follows its primary, and lacks most of its keys.
+pub const REPLICA_LACKS_KEYS: &str = "replica_lacks_keys";
+
 /// The situation in which a node refuses writes because its memory is full.
 pub const MEMORY_IS_FULL: &str = "memory_is_full";
 

@@ -4,17 +4,18 @@
 //! Or slots went to other shards without their keys: by a script, `--cluster fix`, or a merge with another cluster. The old
 //! owner deletes the keys as soon as it learns that.
 //!
-//! Or a former primary has deleted writes that its successor never received. That is reported for `failover_recent_seconds`.
+//! Or a former primary has deleted writes that its successor never received, or a primary has restarted from an older
+//! snapshot. That is reported for `failover_recent_seconds`.
 //!
 //! A loss of keys is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
 
-use super::last_copies::find_primary_with_loss;
+use super::last_copies::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 use rce_cluster::shard::{Presence, count_extra_keys, is_most_lost, link_down_reason, rank_replicas};
-use rce_trackers::data_loss::{DataLoss, LossCause, MovedLoss};
+use rce_trackers::data_loss::{DataLoss, LossCause, LostWrites, MovedLoss};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "data_lost",
@@ -120,7 +121,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }
 
-/// The finding for writes that a former primary has deleted lately. A loss of most keys of the shard includes them.
+/// The finding for writes that a node has lost lately. A loss of most keys of the shard includes them.
 fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
     let Seen { value: loss, age } = lost_writes(context, old.id) else { return None };
     let is_included =
@@ -129,6 +130,27 @@ fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
         return None;
     }
 
+    let finding = if loss.new_primary == old.id {
+        build_rollback_finding(context, old, loss)
+    } else {
+        build_discarded_finding(context, old, loss)
+    };
+
+    let [after, until] =
+        [loss.after, loss.until].map(|at| context.view.wall_clock.to_wall_time(at).to_date_and_time().1);
+    Some(
+        finding
+            .with_evidence("writes_lost", Count(loss.commands))
+            .with_evidence("bytes_lost", Bytes(loss.bytes))
+            .with_evidence("written_after", context.time(loss.after))
+            .with_evidence("primary_until", context.time(loss.until))
+            .with_evidence("seen_at", context.time(loss.seen_at))
+            .with_word("FIRST_TIME", after)
+            .with_word("LAST_TIME", until),
+    )
+}
+
+fn build_discarded_finding(context: &Context<'_>, old: &Member, loss: &LostWrites) -> Finding {
     let new = context.label(loss.new_primary);
     let headline = format!(
         "Data lost: at least {} to {old} {} gone ({}).",
@@ -140,22 +162,26 @@ fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
         "It accepted them as a primary while {new} did not receive them, and has copied that node since."
     );
 
-    let finding = Finding::new(Subject::node(old), headline)
-        .with_details(details)
-        .with_evidence("writes_lost", Count(loss.commands))
-        .with_evidence("bytes_lost", Bytes(loss.bytes))
-        .with_evidence("written_after", context.time(loss.after))
-        .with_evidence("primary_until", context.time(loss.until))
-        .with_evidence("seen_at", context.time(loss.seen_at));
+    Finding::new(Subject::node(old), headline).with_details(details).in_situation("writes_were_discarded")
+}
 
-    let [after, until] =
-        [loss.after, loss.until].map(|at| context.view.wall_clock.to_wall_time(at).to_date_and_time().1);
-    Some(
-        finding
-            .in_situation("writes_were_discarded")
-            .with_word("FIRST_TIME", after)
-            .with_word("LAST_TIME", until),
-    )
+fn build_rollback_finding(context: &Context<'_>, primary: &Member, loss: &LostWrites) -> Finding {
+    let view = context.view;
+    let time = format_seconds(loss.until.seconds_since(loss.after));
+    let headline =
+        format!("Data lost: {primary} restarted from a snapshot that lacks about {time} of writes.");
+    let details = format!(
+        "Its replication offset went back by at least {}. It accepted these writes between about {} and its restart at {}.",
+        format_bytes(loss.bytes),
+        view.format_time(loss.after),
+        view.format_time(loss.until)
+    );
+
+    let silent = view.followers(primary.id).filter(|replica| replica.info().is_none());
+    Finding::new(Subject::node(primary), headline)
+        .with_details(details)
+        .with_nodes(role::SILENT, silent.filter(|replica| may_have_last_copy(context, replica)))
+        .in_situation("restarted_from_old_snapshot")
 }
 
 /// The value of `save` on the owner before a step switched it off; `None` if the owner does not report it.

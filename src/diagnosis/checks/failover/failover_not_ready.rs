@@ -1,6 +1,6 @@
 //! A primary that owns slots is alive, but none of its replicas can be promoted now: the link is down, the data is older
-//! than the validity factor allows, the replica is loading or has never synced, or `cluster-replica-no-failover` is set. If
-//! the primary fails, its slots lose their owner.
+//! than the validity factor allows, the replica is loading, lacks most keys or has never synced, or
+//! `cluster-replica-no-failover` is set. If the primary fails, its slots lose their owner.
 //!
 //! Other checks report a primary without any living replica (`replicas_missing`) and a failed primary (`failover_stalled`).
 //! A link that is down because the primary does not reply does not prevent a promotion. If a replica does not reply to this
@@ -62,5 +62,9 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
         .with_nodes(role::REPLICA, of_situation.map(|(replica, _)| *replica))
         .with_evidence("slots", primary.slots.clone())
         .with_map("replicas", map);
+
+    if situation == situation::REPLICA_LACKS_KEYS {
+        return Finding { caused_by: Some("replication_lag"), ..finding }.with_fluctuation(Gauge).into();
+    }
     finding.into()
 }

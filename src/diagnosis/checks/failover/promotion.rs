@@ -1,11 +1,12 @@
 //! The replicas that a finding offers in place of a primary. `shard` judges and ranks them; here the history is added.
 
+use crate::checks::framework::remembered::{find_unstable_link, has_lacked_keys};
 use crate::checks::node_states::seconds_since_any_pong;
 use crate::checks::prelude::*;
 use rce_cluster::model::server_version::ServerVersion;
 use rce_cluster::shard::{
     describe_missing_votes, failover_candidates, find_handover_obstacle, find_promotion_blocker,
-    is_better_copy, rank_for_handover, rank_replicas,
+    is_better_copy, link_down_reason, rank_for_handover, rank_replicas,
 };
 
 /// Seconds by which the last pongs of two nodes differ although both failed together.
@@ -20,7 +21,7 @@ const PING_PERIOD: u64 = 10;
 pub(in crate::checks) struct Candidates<'a> {
     /// They followed the primary until it failed.
     pub(in crate::checks) with_keys: Vec<&'a Member>,
-    /// They had no link to the primary when it failed: what it has on disk may be newer.
+    /// They had no link to the primary when it failed, or lacked most of its keys: what it has on disk may be newer.
     pub(in crate::checks) with_old_keys: Vec<&'a Member>,
     /// The other nodes cannot reach them, so they are not elected.
     pub(in crate::checks) without_votes: Vec<&'a Member>,
@@ -48,8 +49,17 @@ pub(in crate::checks) fn replicas_for_handover<'a>(
     let replicas = failover_candidates(view, primary).filter(|replica| {
         find_handover_obstacle(view, replica, migrations, find_lag(context, replica)).is_none()
             && find_promotion_blocker(view, replica).is_none()
+            && find_unstable_link(context, replica.id).is_none()
     });
     rank_for_handover(replicas, |replica| find_lag(context, replica)).into_iter()
+}
+
+/// Why a replica does not receive the writes of its primary, even if its link is up in this poll; `None` if it does.
+pub fn describe_broken_link(context: &Context<'_>, replica: &Member) -> Option<String> {
+    if find_unstable_link(context, replica.id).is_some() {
+        return Some("its link is unstable, and it does not catch up".to_owned());
+    }
+    link_down_reason(replica)
 }
 
 /// The bytes by which a replica is behind; 0 if that is not known.
@@ -79,6 +89,7 @@ pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &M
     let is_newer = |old: &mut &Member| with_keys.iter().any(|other| is_better_copy(context.view, old, other));
     let newer = Vec::from_iter(with_old_keys.extract_if(.., is_newer));
     with_keys.extend(newer);
+    with_old_keys.extend(with_keys.extract_if(.., |replica| has_lacked_keys(context, replica.id)));
 
     for list in [with_keys, with_old_keys, without_votes, indirect] {
         *list = rank_replicas(context.view, list.iter().copied());

@@ -6,10 +6,10 @@
 
 use std::sync::Arc;
 
+use super::promotion::describe_broken_link;
 use crate::checks::prelude::*;
 use rce_cluster::shard::{
-    Promotion, PromotionBlocker, Votes, check_promotion, is_missed_by_primary, link_down_reason,
-    replicas_in_sync, replicas_of,
+    Promotion, PromotionBlocker, Votes, check_promotion, is_missed_by_primary, replicas_in_sync, replicas_of,
 };
 
 /// The kinds of places that fail as a whole: values of the label `domain`.
@@ -31,7 +31,7 @@ pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &
     // A node that has just been demoted still reports that it is a primary.
     let reports_link =
         replica.replication().is_some_and(|own| own.link.is_some() || own.role == Role::Primary);
-    let link_down = if primary.is_up() { link_down_reason(replica) } else { None };
+    let link_down = if primary.is_up() { describe_broken_link(context, replica) } else { None };
 
     match (check_promotion(context.view, replica), link_down) {
         (Promotion::Possible, _) if !reports_link => Promotion::Unknown,

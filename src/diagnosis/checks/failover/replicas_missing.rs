@@ -9,10 +9,11 @@
 //! If the primary has failed or does not reply, the lost links are only a consequence: `slots_uncovered`,
 //! `node_failed` and `node_unreachable` report the primary.
 
+use crate::checks::framework::remembered::find_unstable_link;
 use crate::checks::prelude::*;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::ErrorCause;
-use rce_cluster::shard::{is_missed_by_primary, replicas_in_sync};
+use rce_cluster::shard::{is_missed_by_primary, list_complete_replicas};
 
 /// The situation in which a server that could become the missing replica is in no cluster.
 const SERVER_IN_NO_CLUSTER: &str = "server_in_no_cluster";
@@ -75,7 +76,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
         if context.expect.replicas_per_primary.is_none() { "at least " } else { "" }
     );
     let states: Vec<String> =
-        lost.iter().map(|member| format!("{member} {}", describe_state(member))).collect();
+        lost.iter().map(|member| format!("{member} {}", describe_state(context, member))).collect();
     let mut details = if states.is_empty() { String::new() } else { format!("{}.", states.join(", ")) };
 
     let alone = context.view.non_members.iter().filter(|node| node.is_alone);
@@ -84,7 +85,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
         details.push_str(&format!(" In no cluster: {}.", alone.iter().join(", ")));
     }
 
-    let lost_states = lost.iter().map(|member| (member, describe_state(member)));
+    let lost_states = lost.iter().map(|member| (member, describe_state(context, member)));
     let finding = Finding::new(Subject::node(primary), headline)
         .with_details(details)
         .with_magnitude((wanted - connected.len()) as f64)
@@ -145,7 +146,7 @@ fn add_steps(
 fn find_spare_replica<'a>(context: &Context<'a>, wanted: usize) -> Option<&'a Member> {
     let view = context.view;
     let spare = context.cache.spare_replica.get_or_init(|| {
-        view.primaries().find_map(|primary| Some(replicas_in_sync(view, primary).nth(wanted)?.id))
+        view.primaries().find_map(|primary| Some(list_complete_replicas(view, primary).nth(wanted)?.id))
     });
     view.member((*spare)?)
 }
@@ -153,7 +154,7 @@ fn find_spare_replica<'a>(context: &Context<'a>, wanted: usize) -> Option<&'a Me
 fn is_connected(context: &Context<'_>, member: &Member) -> bool {
     let is_alive = member.is_up() || (context.view.facts.has_gossip && member.flagged_by == 0);
     match member.link() {
-        Some(link) => link.up,
+        Some(link) => link.up && find_unstable_link(context, member.id).is_none(),
         None => {
             member.announced_address.is_some()
                 && !member.is_failed
@@ -168,9 +169,10 @@ fn has_refused_login(member: &Member) -> bool {
     member.error_cause().is_some_and(ErrorCause::is_login_failure)
 }
 
-fn describe_state(member: &Member) -> &'static str {
+fn describe_state(context: &Context<'_>, member: &Member) -> &'static str {
     match member.link() {
         _ if member.is_loading() => "is loading its keys",
+        Some(_) if find_unstable_link(context, member.id).is_some() => "has an unstable link to it",
         Some(_) => "has no link to it",
         None if member.is_failed => "is failed",
         None if member.announced_address.is_none() => "has no address",

@@ -10,6 +10,7 @@ use rce_trackers::counter_rates::Counter;
 use rce_trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
 use rce_trackers::failover::FailedHandovers;
 use rce_trackers::node_states::{Contents, Work};
+use rce_trackers::replication::UnstableLink;
 use rce_trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -140,9 +141,19 @@ pub(in crate::checks) fn work_before_silence<'a>(context: &Context<'a>, id: Node
     remember(context, context.history.times.nodes.work_before_silence.get(&id).map(|(work, at)| (work, *at)))
 }
 
-/// The last writes that a node has deleted when it became a replica.
+/// The last writes that a node has deleted when it became a replica, or has lost in a restart.
 pub(in crate::checks) fn lost_writes<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a LostWrites> {
     remember(context, context.history.times.nodes.lost_writes.get(&id).map(|loss| (loss, loss.seen_at)))
+}
+
+/// The link of a replica, if the polls up to this one show it as unstable.
+pub(in crate::checks) fn find_unstable_link(context: &Context<'_>, id: NodeId) -> Option<UnstableLink> {
+    context.history.times.nodes.unstable_links.get(&id).copied()
+}
+
+/// Whether a replica lacked most keys when it was last compared with its primary.
+pub(in crate::checks) fn has_lacked_keys(context: &Context<'_>, id: NodeId) -> bool {
+    context.history.times.nodes.lacking_keys.contains(&id)
 }
 
 /// Whether a node was seen to move in a restart, and still calls itself by its former address.

@@ -3,7 +3,7 @@
 //! covers. A primary with an open slot is not idle: as a replica, it would redirect the clients of that slot in a circle.
 
 use crate::checks::prelude::*;
-use rce_cluster::shard::{replicas_in_sync, replicas_of};
+use rce_cluster::shard::{list_complete_replicas, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_misplaced",
@@ -84,7 +84,7 @@ fn describe_idle_primary(
 fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> Option<Finding> {
     let (fewest, poor) = *shards.iter().min_by_key(|(count, _)| *count)?;
     let (most, rich) = *shards.iter().max_by_key(|(count, _)| *count)?;
-    let spare = replicas_in_sync(context.view, rich).nth(fewest + 1)?;
+    let spare = list_complete_replicas(context.view, rich).nth(fewest + 1)?;
     let headline = format!("Uneven replicas: {rich} has {most}, and {poor} has {fewest}.");
     let finding = Finding::new(Subject::cluster(), headline)
         .in_situation("uneven_replicas")

@@ -1,5 +1,6 @@
 //! A replica with its lag, as both checks of the lag see it.
 
+use crate::checks::framework::remembered::find_unstable_link;
 use crate::checks::prelude::*;
 use rce_cluster::model::node_snapshot::ConnectedReplica;
 use rce_trackers::replication::{LagDetails, LagSource, ReplicationLag};
@@ -55,7 +56,7 @@ impl<'a> LaggingReplica<'a> {
     }
 }
 
-/// Evaluates each replica that has not failed and whose link is not down.
+/// Evaluates each replica that has not failed and whose link is neither down nor unstable.
 pub(super) fn evaluate_lags<'a>(
     context: &Context<'a>,
     mut evaluate: impl FnMut(&Member, Option<LaggingReplica<'a>>) -> CheckState,
@@ -63,7 +64,7 @@ pub(super) fn evaluate_lags<'a>(
     let members = context.view.members.iter().enumerate();
     let replicas = members.filter(|(_, member)| member.role == Some(Role::Replica) && !member.is_failed);
     CheckState::combine(replicas.map(|(index, member)| match member.link() {
-        Some(link) if !link.up => Clear,
+        Some(link) if !link.up || find_unstable_link(context, member.id).is_some() => Clear,
         _ => evaluate(member, LaggingReplica::from_index(context, index)),
     }))
 }

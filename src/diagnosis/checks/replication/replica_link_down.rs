@@ -8,11 +8,13 @@
 //! A replica that cannot write the received file blocks for five seconds at each attempt, and replies in between. While it
 //! does not reply, its primary reports that it has not acknowledged any data. Once it has failed, `node_failed` reports it.
 //!
-//! A link also counts as down if the primary refuses `REPLCONF`, and so closes it once a second.
+//! A link also counts as down if the primary refuses `REPLCONF`, and so closes it once a second. So does a link
+//! that comes back after each break and does not let the replica catch up: see `trackers::replication`.
 
 use super::unacknowledged::find_refused_replconf;
 use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
+use crate::checks::framework::remembered::find_unstable_link;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::calls_old_address;
@@ -102,9 +104,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if replication.role == Role::Replica && replication.link.is_none() {
         return Unknown(format!("{node} does not report its link to the primary"));
     }
-    let Some(link) = replication.link.as_ref().filter(|link| !link.up) else {
-        return CheckState::from_findings(find_refused_replconf(context, node.member));
-    };
+
+    let unstable = find_refused_replconf(context, node.member);
+    if let Some(finding) = unstable.or_else(|| find_link_without_progress(context, node.member)) {
+        return finding.into();
+    }
+    let Some(link) = replication.link.as_ref().filter(|link| !link.up) else { return Clear };
 
     let primary = context.view.primary_of(node.member);
     if is_sync_progressing(context, node)
@@ -165,6 +170,31 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         _ => finding.in_situation(situation::NO_CONNECTION),
     };
     finding.into()
+}
+
+/// The finding for an unstable link, whether that is up or down in this poll.
+fn find_link_without_progress(context: &Context<'_>, replica: &Member) -> Option<Finding> {
+    let link = find_unstable_link(context, replica.id)?;
+    let primary = context.view.primary_of(replica)?;
+
+    let mut state = "has reconnected, and receives nothing";
+    let mut details = format!("It is {} behind {primary}.", format_bytes(link.lag));
+    if let Some(resyncs) = link.resyncs {
+        let count = format_count(resyncs.count, "partial resync");
+        let time = format_seconds(context.view.polled_at.seconds_since(resyncs.after));
+        state = "loses its link again and again";
+        details +=
+            &format!(" That primary has accepted {count} in {time}, and the replica has not caught up.");
+    }
+
+    let headline = format!("Replication link unstable: replica {replica} {state}.");
+    let finding = Finding::new(Subject::node(replica), headline)
+        .with_details(details)
+        .with_evidence("primary", &primary.label)
+        .with_evidence("lag", Bytes(link.lag))
+        .with_optional_evidence("partial_resyncs", link.resyncs.map(|resyncs| Count(resyncs.count)))
+        .with_nodes(role::PRIMARY, [primary]);
+    Some(finding.in_situation("link_is_unstable"))
 }
 
 fn is_login_refused(context: &Context<'_>, primary: &Member) -> bool {

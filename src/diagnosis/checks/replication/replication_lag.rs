@@ -7,6 +7,7 @@
 //! offset counts, and the evidence shows that. Failed replicas are reported by `node_failed`.
 //!
 //! A replica that has never acknowledged data has no known offset. It lags if it receives nothing while its primary runs writes.
+//! A replica that lacks most keys has missed writes, too, whatever its offset is.
 //!
 //! The seconds do not count while a replica catches up after a sync. A pause that began before the first poll is reported at
 //! once, because its age is unknown. `behind` comes from the offsets of the last 120 polls, and is a minimum if the replica is
@@ -15,6 +16,7 @@
 use super::lag_causes::is_paused;
 use super::lag_finding::start_finding;
 use super::lagging_replica::{LaggingReplica, evaluate_lags};
+use super::missing_keys::find_incomplete_replica;
 use super::unacknowledged::evaluate_silent_stream;
 use crate::checks::framework::remembered::observed_seconds;
 use crate::checks::framework::source::REPLICATION_OFFSETS;
@@ -42,6 +44,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
                 of_unknown_age = Some(why.clone());
             }
             return state;
+        }
+
+        if let Some(finding) = find_incomplete_replica(context, member) {
+            return finding.into();
         }
 
         let Some(replica) = replica else {

@@ -1,4 +1,4 @@
-//! Decides whether a replica that uses `SYNC` can be reset, so that it forgets its wrong offset.
+//! Decides whether a replica can be reset, so that it forgets its wrong offset. It uses `SYNC`, or lacks most keys.
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying};
 use super::requirements::require_connected;
@@ -7,7 +7,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::node_snapshot::ConnectedReplica;
 use rce_cluster::model::plural::format_count;
-use rce_cluster::shard::{is_loss, is_serving, replicas_in_sync};
+use rce_cluster::shard::{find_missing_keys, is_loss, is_serving, list_complete_replicas};
 
 /// Decides how to resync a replica. The terms are its primary. The commands that attach it again are not part of the plan, because
 /// they need the announced address of the primary.
@@ -22,7 +22,7 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
             "The link of {node} is down, so it may have keys that {primary} lacks."
         )));
     }
-    if is_acknowledging(view, node) {
+    if is_acknowledging(view, node) && find_missing_keys(view, node).is_none() {
         return Err(Stop::Done(format!("{node} is in sync with {primary}, and acknowledges its writes.")));
     }
 
@@ -38,7 +38,7 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     let left = primary.keys().unwrap_or(0);
     let summary = format!("{node} is reset, and copies {primary} again.");
     let mut plan = Plan::new(summary, vec![NodeCommand::new(target, "CLUSTER RESET")], primary.id);
-    let others = replicas_in_sync(view, primary).filter(|other| other.id != node.id).count();
+    let others = list_complete_replicas(view, primary).filter(|other| other.id != node.id).count();
     plan.cautions.push(format!(
         "{node} deletes its {}. Until its full sync has ended, they are lost if {primary} and its {} fail.",
         format_keys(own),

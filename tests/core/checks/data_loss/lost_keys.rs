@@ -119,7 +119,7 @@ fn data_is_lost_when_other_nodes_get_the_slots_of_a_failed_shard() {
     assert!(evidence(finding, "not_moved_from").contains("does not reply"), "{finding:#?}");
     // The old primary returns and deletes its keys. The loss ends when they were restored.
     let returned = with_keys(with_keys(fixed.clone().started("m1").started("r1"), "m1", 0), "r1", 0);
-    let restored = with_keys(returned.clone(), "m2", 100_000);
+    let restored = with_keys(with_keys(returned.clone(), "m2", 100_000), "r2", 100_000);
     let polls = [&polls[..], &[returned, restored]].concat();
     let checked = poll_all(&polls[..5]);
     assert!(checked.finding("data_lost").summary.contains("only a backup"));
@@ -128,7 +128,7 @@ fn data_is_lost_when_other_nodes_get_the_slots_of_a_failed_shard() {
     let loading = with_keys(fixed.clone().started("m1"), "m1", 1009);
     poll_all(&[&polls[..4], &[loading]].concat()).finding("data_lost");
     // The keys were restored while it stays down.
-    let restored = with_keys(fixed.clone(), "m2", 100_000);
+    let restored = with_keys(with_keys(fixed.clone(), "m2", 100_000), "r2", 100_000);
     assert!(
         poll_all(&[&polls[..4], &[restored.clone(), restored.clone(), restored]].concat())
             .is_clear("data_lost")

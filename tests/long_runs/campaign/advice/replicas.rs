@@ -194,6 +194,17 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.fill_in(" USER ", " default ");
         stage.finish()
     }),
+    Scenario("replication_lag replica_lacks_keys", |name| {
+        let stage = Stage::new(name, without_failover());
+        let pairs = Vec::from_iter((0..500).map(|key| format!("{{06S}}{key} 1")));
+        stage.change(&stage.primary, &format!("MSET {}", pairs.join(" ")));
+        stage.await_reply(&stage.replica, "INFO commandstats", "cmdstat_mset:");
+
+        for command in ["CONFIG SET replica-read-only no", "FLUSHALL", "CONFIG SET replica-read-only yes"] {
+            stage.change(&stage.replica, command);
+        }
+        stage.finish()
+    }),
     Scenario("replica_link_down replconf_refused", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.change(&stage.primary, "ACL SETUSER default -replconf");

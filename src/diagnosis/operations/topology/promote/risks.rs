@@ -9,7 +9,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::{format_keys, format_seconds};
 use rce_cluster::shard::{
     HandoverObstacle, Presence, compare_copies, describe_missing_votes, describe_outdated_epoch,
-    find_handover_obstacle, find_key_shortage, is_better_copy, list_replicas, list_weaknesses, measure_lag,
+    find_handover_obstacle, find_key_shortage, is_better_copy, lacks_keys_of, list_replicas, list_weaknesses,
+    measure_lag,
 };
 
 pub(super) fn judge_handover(
@@ -76,13 +77,17 @@ fn compare_with(
         return Ok(());
     }
 
-    let behind = format!("{node} is behind the replica {other}, which would delete its later writes.");
+    let behind = if lacks_keys_of(node, other) {
+        format!("{node} has far fewer keys than the replica {other}.")
+    } else {
+        format!("{node} is behind the replica {other}, which would delete its later writes.")
+    };
     match compare_copies(other, node) {
         _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
             plan.risks.push(format!("{behind} Promote {other} instead."));
         }
-Some(order) if order.is_gt() => plan.cautions.push(behind),
-Some(_) => {}
+        Some(order) if order.is_gt() => plan.cautions.push(behind),
+        Some(_) => {}
         None => plan.cautions.push(format!(
             "The copies of {node} and {other} are not comparable, and the number of keys does not show which is newer. {} It deletes \
              them after the promotion: `repair save {other} FILE` keeps them.",
