@@ -48,7 +48,7 @@ pub use loaded_keys::{
     count_keys_at_start, has_imported_keys, has_orphans_from_file, has_started_without_file,
 };
 pub use loss_threshold::{DELETING_COMMANDS, MIN_LOST_KEYS, is_loss, is_most_lost};
-pub use missing_keys::{MissingKeys, find_missing_keys, lacks_keys_of};
+pub use missing_keys::{MissingKeys, find_missing_keys};
 pub use presence::Presence;
 pub use ranking::{is_better_copy, rank_for_handover, rank_replicas};
 pub use setting_effects::find_harm;

@@ -39,7 +39,7 @@ pub fn find_missing_keys(view: &ClusterView, replica: &Member) -> Option<Missing
 /// Whether a node has far fewer keys than another one of the same history, and the writes between their offsets cannot explain that.
 ///
 /// Expiries and evictions of the primary are such writes. For example, offsets that differ by 1,200 bytes explain 100 keys.
-pub fn lacks_keys_of(node: &Member, other: &Member) -> bool {
+pub(super) fn lacks_keys_of(node: &Member, other: &Member) -> bool {
     let Some((own_keys, other_keys)) = node.keys().zip(other.keys()) else { return false };
     if !is_loss(other_keys, own_keys) || node.is_loading() || other.is_loading() {
         return false;

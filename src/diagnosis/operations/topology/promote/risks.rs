@@ -1,6 +1,8 @@
 //! Computes what a promotion can lose. A primary that works is not exchanged for a worse one. If it is down, the same facts are
 //! cautions, because the slots are not served meanwhile.
 
+use std::cmp::Ordering;
+
 use super::{Promotion, Request, Threat};
 use crate::operations::decision::OVERRIDE;
 use crate::operations::holds::describe_endangered_replica;
@@ -9,8 +11,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::{format_keys, format_seconds};
 use rce_cluster::shard::{
     HandoverObstacle, Presence, compare_copies, describe_missing_votes, describe_outdated_epoch,
-    find_handover_obstacle, find_key_shortage, is_better_copy, lacks_keys_of, list_replicas, list_weaknesses,
-    measure_lag,
+    find_handover_obstacle, find_key_shortage, is_better_copy, list_replicas, list_weaknesses, measure_lag,
 };
 
 pub(super) fn judge_handover(
@@ -77,12 +78,13 @@ fn compare_with(
         return Ok(());
     }
 
-    let behind = if lacks_keys_of(node, other) {
+    let order = compare_copies(other, node);
+    let behind = if order == Some(Ordering::Equal) {
         format!("{node} has far fewer keys than the replica {other}.")
     } else {
         format!("{node} is behind the replica {other}, which would delete its later writes.")
     };
-    match compare_copies(other, node) {
+    match order {
         _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
             plan.risks.push(format!("{behind} Promote {other} instead."));
         }
