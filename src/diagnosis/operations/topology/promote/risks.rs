@@ -1,6 +1,8 @@
 //! Computes what a promotion can lose. A primary that works is not exchanged for a worse one. If it is down, the same facts are
 //! cautions, because the slots are not served meanwhile.
 
+use std::cmp::Ordering;
+
 use super::{Promotion, Request, Threat};
 use crate::operations::decision::OVERRIDE;
 use crate::operations::holds::describe_endangered_replica;
@@ -76,13 +78,18 @@ fn compare_with(
         return Ok(());
     }
 
-    let behind = format!("{node} is behind the replica {other}, which would delete its later writes.");
-    match compare_copies(other, node) {
+    let order = compare_copies(other, node);
+    let behind = if order == Some(Ordering::Equal) {
+        format!("{node} has far fewer keys than the replica {other}.")
+    } else {
+        format!("{node} is behind the replica {other}, which would delete its later writes.")
+    };
+    match order {
         _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
             plan.risks.push(format!("{behind} Promote {other} instead."));
         }
-Some(order) if order.is_gt() => plan.cautions.push(behind),
-Some(_) => {}
+        Some(order) if order.is_gt() => plan.cautions.push(behind),
+        Some(_) => {}
         None => plan.cautions.push(format!(
             "The copies of {node} and {other} are not comparable, and the number of keys does not show which is newer. {} It deletes \
              them after the promotion: `repair save {other} FILE` keeps them.",
