@@ -256,7 +256,7 @@ components:
       type: object
       required: [note, subject, summary, evidence, commands]
       properties:
-        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected, requests_stopped, writes_may_be_paused, replica_age_unlimited, publish_loads_bus, pings_load_bus, own_address_differs], description: Kind of note; later versions may have more. }
+        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected, requests_stopped, writes_may_be_paused, replica_age_unlimited, publish_loads_bus, pings_load_bus, exporter_clock_differs, own_address_differs], description: Kind of note; later versions may have more. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: "For missing permissions: effects (by refused command) and acl (the command that adds them). For failing seeds: advice (by seed)." }

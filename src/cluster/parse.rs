@@ -31,7 +31,7 @@ pub use slow_log::parse_slow_log;
 use std::sync::Arc;
 
 use crate::commands::{CommandId, CommandReply, Need, Replies};
-use crate::model::cluster_nodes::ClusterNodes;
+use crate::model::cluster_nodes::{ClusterNodes, DoubtfulLink};
 use crate::model::errors::{
     ClassifiedError, CommandError, CommandResult, ErrorCause, ParseError, QueryError, released_texts,
 };
@@ -41,7 +41,7 @@ use crate::model::node_snapshot::command_counts::CommandCounts;
 use crate::model::node_snapshot::error_counts::ErrorCounts;
 use crate::model::node_snapshot::new_connections::ConnectionProbe;
 use crate::model::node_snapshot::pings::Pings;
-use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
+use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot, Replication};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
 
@@ -80,6 +80,7 @@ pub fn parse_replies_with_cause(
         })
     });
 
+    let table = parse_node_table(&mut parser, cache, &replication, replies.queried_at);
     let counts = replies.slot_key_counts.iter();
     let mut snapshot = NodeSnapshot {
         target: replies.target.clone(),
@@ -96,7 +97,8 @@ pub fn parse_replies_with_cause(
                 cache.cluster_info_layouts.parse_info(target, text)
             })
         }),
-        cluster_nodes: parse_node_table(&mut parser, cache),
+        cluster_nodes: table.nodes,
+        doubtful_links: table.doubtful_links,
         shard_id: parser.parse(CommandId::ShardId, scalars::parse_text),
         bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
         setting_index: setting_index.as_ref().ok().cloned(),
@@ -156,8 +158,10 @@ pub fn add_growing_replies(
     cache: &mut ParseCache,
 ) -> NodeSnapshot {
     let mut parser = Parser { replies, malformed: Vec::new() };
+    let table = parse_node_table(&mut parser, cache, &first.replication, first.queried_at);
     let mut snapshot = NodeSnapshot {
-        cluster_nodes: parse_node_table(&mut parser, cache),
+        cluster_nodes: table.nodes,
+        doubtful_links: table.doubtful_links,
         bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
         ..first.clone()
     };
@@ -181,11 +185,33 @@ pub fn add_growing_replies(
     snapshot
 }
 
-fn parse_node_table(parser: &mut Parser<'_>, cache: &mut ParseCache) -> CommandResult<ClusterNodes> {
-    let (sent, _) = exchange_times(parser.replies, CommandId::ClusterNodes);
-    parser.parse(CommandId::ClusterNodes, |reply| {
-        cluster_nodes::parse_cluster_nodes(reply, sent, &mut cache.node_tables)
-    })
+/// The parts of a snapshot that come from `CLUSTER NODES`.
+struct ParsedTable {
+    nodes: CommandResult<ClusterNodes>,
+    doubtful_links: Option<Arc<[DoubtfulLink]>>,
+}
+
+/// Parses `CLUSTER NODES`. `replication` has the time of the server, from the INFO that was sent at `info_sent`.
+fn parse_node_table(
+    parser: &mut Parser<'_>,
+    cache: &mut ParseCache,
+    replication: &CommandResult<Replication>,
+    info_sent: MonotonicTime,
+) -> ParsedTable {
+    let (sent, received) = exchange_times(parser.replies, CommandId::ClusterNodes);
+    let server_time = replication.as_ref().ok().and_then(|replication| replication.server_time);
+    let spread = received.duration_since(info_sent).as_secs_f64();
+    let written = server_time.map(|earliest| cluster_nodes::ReplyTime { earliest, spread });
+
+    let parsed = parser.parse(CommandId::ClusterNodes, |reply| {
+        cluster_nodes::parse_with_links(reply, sent, written, &mut cache.node_tables)
+    });
+    match parsed {
+        Ok((nodes, links)) => {
+            ParsedTable { nodes: Ok(nodes), doubtful_links: (!links.is_empty()).then(|| links.into()) }
+        }
+        Err(error) => ParsedTable { nodes: Err(error), doubtful_links: None },
+    }
 }
 
 /// Parses INFO commandstats, fast if it lists the same commands as before. Recorded replies to INFO may contain that section.
@@ -255,6 +281,9 @@ fn reuse<T: Clone>(result: &mut CommandResult<T>, previous: &CommandResult<T>) -
 fn reuse_table(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) -> bool {
     let is_reused = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
     snapshot.shared_pongs = if is_reused { previous.shared_pongs.clone() } else { None };
+    if is_reused {
+        snapshot.doubtful_links.clone_from(&previous.doubtful_links);
+    }
     is_reused
 }
 

@@ -287,8 +287,11 @@ impl Poller {
         self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
         self.schedule.confirmed_conflicts =
             result.history.slot_conflicts.find_confirmed(self.settings.limits.split_brain_polls as usize);
-        let holders = self.history.list_possible_holders();
-        self.schedule.follow_holds(holders.filter_map(|id| result.view.member(id)?.replies_at()));
+        let holders = self
+            .history
+            .list_possible_holders()
+            .chain(result.history.times.nodes.list_with_emergency_values(&result.view));
+        self.schedule.follow_settings(holders.filter_map(|id| result.view.member(id)?.replies_at()));
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
 
         for error in &result.view.query_errors {

@@ -126,8 +126,8 @@ pub(crate) struct Schedule {
     pub(crate) is_large_cluster: bool,
     /// The slots for which enough readings have shown two primaries.
     pub(crate) confirmed_conflicts: SlotSet,
-    /// See [`Self::follow_holds`].
-    possible_holders: BTreeSet<Target>,
+    /// See [`Self::follow_settings`].
+    followed_nodes: BTreeSet<Target>,
     /// Migrating slots whose keys the next poll counts, by node.
     pub(crate) count_slots: BTreeMap<Target, Vec<u16>>,
     nodes: BTreeMap<Target, NodeSchedule>,
@@ -192,9 +192,9 @@ impl Schedule {
         }
     }
 
-    /// Reads the settings of these nodes in the next poll, because steps set or end their holds.
-    pub(crate) fn follow_holds<'a>(&mut self, nodes: impl Iterator<Item = &'a Target>) {
-        self.possible_holders = nodes.cloned().collect();
+    /// Reads the settings of these nodes in the next poll, because steps change their holds or emergency values.
+    pub(crate) fn follow_settings<'a>(&mut self, nodes: impl Iterator<Item = &'a Target>) {
+        self.followed_nodes = nodes.cloned().collect();
     }
 
     /// Starts the queries of `targets`, and chooses those for CLUSTER LINKS. `members` is the known size of the cluster, `previous`
@@ -209,13 +209,13 @@ impl Schedule {
 
         let mut due = Vec::new();
         for target in targets {
-            let may_hold = self.possible_holders.contains(target);
+            let is_followed = self.followed_nodes.contains(target);
             let node = self.node(target);
             node.links = false;
             let last = node.last_links_query;
             let snapshot = previous.get(target).copied();
             node.command_stats.update(snapshot);
-            node.settings = may_hold || snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
+            node.settings = is_followed || snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
             let reason = last.due_reason(snapshot, members, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }

@@ -133,6 +133,23 @@ pub struct NodeStates {
     pub changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }
 
+impl NodeStates {
+    /// The nodes that still have an emergency value from an outage. Old settings would report it after it was set back.
+    #[doc(hidden)]
+    pub fn list_with_emergency_values(&self, view: &ClusterView) -> Vec<NodeId> {
+        let mut nodes = Vec::new();
+        for ((id, setting), change) in &self.changed_settings {
+            let value = view.member(*id).and_then(|node| node.setting(setting));
+            if change.is_in_outage
+                && EMERGENCY_VALUES.iter().any(|row| row.setting == setting && value == Some(row.value))
+            {
+                nodes.push(*id);
+            }
+        }
+        nodes
+    }
+}
+
 impl NodeStateTracker {
     /// Adds what the nodes of a view report, and forgets nodes that left.
     pub(super) fn update(

@@ -44,6 +44,8 @@ pub(crate) struct Row {
     pub(crate) link_up: bool,
     /// Time since the last pong.
     pub(crate) last_pong_ago: Duration,
+    /// Time for which a ping has waited for its pong.
+    pub(crate) unanswered_for: Option<Duration>,
     pub(crate) handshake: bool,
     pub(crate) nofailover: bool,
 }
@@ -71,6 +73,7 @@ struct Node {
     late: Duration,
     /// Difference of its clock to the exporter's.
     ahead: Duration,
+    set_back: Duration,
     open: Vec<(u16, SlotDirection, String)>,
     migrations: Vec<Atomic>,
     info: Vec<(String, String)>,
@@ -169,6 +172,7 @@ impl Cluster {
             link: Link::Up,
             late: Duration::ZERO,
             ahead: Duration::ZERO,
+            set_back: Duration::ZERO,
             open: Vec::new(),
             migrations: Vec::new(),
             info: Vec::new(),
@@ -188,6 +192,7 @@ impl Cluster {
             health: FailureFlag::NotFlagged,
             link_up: true,
             last_pong_ago: Duration::from_secs(1),
+            unanswered_for: None,
             handshake: false,
             nofailover: false,
         };

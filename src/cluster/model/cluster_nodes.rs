@@ -178,6 +178,23 @@ pub struct OpenSlot {
     pub peer: NodeId,
 }
 
+/// The bus link to a peer whose times show that it may not work, whatever the flags are. The times are by the server's clock.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct DoubtfulLink {
+    pub(crate) peer: NodeId,
+    /// When a ping was sent whose pong is overdue.
+    pub(crate) unanswered_ping: Option<WallTime>,
+    pub(crate) last_pong: WallTime,
+    /// Whether the clock was set back since that pong.
+    pub(crate) is_pong_in_future: bool,
+}
+
+impl DoubtfulLink {
+    /// Seconds by which a ping must be in the past, or a pong in the future.
+    pub(crate) const TOLERANCE: f64 = 5.0;
+}
+
 /// Parsed reply of one node to `CLUSTER NODES`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterNodes {

@@ -13,6 +13,7 @@ mod membership;
 mod migrations;
 mod partitions;
 mod pasted;
+mod peer_contact;
 mod peer_rows;
 mod response_times;
 mod service_facts;
@@ -46,6 +47,7 @@ pub use host_names::{HostName, can_have_name, find_pod, find_successor_in_pod, h
 pub use member::Member;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress, is_same_cluster};
 pub use migrations::find_hidden_owners;
+pub use peer_contact::PeerContact;
 pub use response_times::measure_response;
 pub use service_signs::{OutageReason, ServiceSigns, are_all_silent, has_kept_running};
 pub use slot_coverage::{Coverage, count_contested_slots, find_duplicated_slots, find_owner_that_lacks};

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use super::address::Target;
 use super::clock_offset::ClockReading;
-use super::cluster_nodes::{ClusterNodes, NodeId};
+use super::cluster_nodes::{ClusterNodes, DoubtfulLink, NodeId};
 use super::errors::{CommandResult, ErrorCause, QueryError};
 use super::info::Info;
 use super::migration::MigrationLogEntry;
@@ -63,6 +63,9 @@ pub struct NodeSnapshot {
     /// The last pongs of its node table, after the daemon has taken them out of that.
     #[doc(hidden)]
     pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
+    /// The doubtful links of its node table, ascending by id; `None` if there are none.
+    #[doc(hidden)]
+    pub doubtful_links: Option<Arc<[DoubtfulLink]>>,
     /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
     pub shard_id: CommandResult<Arc<str>>,
     /// `CLUSTER LINKS` (7.0 and later)

@@ -15,7 +15,7 @@ use super::cache::NodeTables;
 use super::scalars::parse_slot_range;
 use crate::model::address::Address;
 use crate::model::cluster_nodes::{
-    ClusterNodes, FailureFlag, NodeId, NodeRow, NodeTable, OpenSlot, Role, SlotDirection,
+    ClusterNodes, DoubtfulLink, FailureFlag, NodeId, NodeRow, NodeTable, OpenSlot, Role, SlotDirection,
 };
 use crate::model::errors::ParseError;
 use crate::model::info::parse_digits;
@@ -23,6 +23,20 @@ use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
 use crate::model::time::{MonotonicTime, WallTime};
 use crate::model::word_search::{WORD, find_in_word};
+
+/// When a server has written its node table, by its own clock.
+#[derive(Clone, Copy)]
+pub(super) struct ReplyTime {
+    pub(super) earliest: WallTime,
+    /// Seconds by which it may have been later.
+    pub(super) spread: f64,
+}
+
+impl ReplyTime {
+    fn is_before(self, time: WallTime) -> bool {
+        time > self.earliest && time.seconds_since(self.earliest) > self.spread + DoubtfulLink::TOLERANCE
+    }
+}
 
 /// The columns of one line, not parsed yet.
 struct NodeLine<'a> {
@@ -36,6 +50,7 @@ struct NodeLine<'a> {
     head: &'a [u8],
     epoch: &'a [u8],
     connected: bool,
+    ping: &'a [u8],
     pong: &'a [u8],
     /// Owned slots, then open slots in brackets.
     slots: &'a [u8],
@@ -50,7 +65,7 @@ impl<'a> NodeLine<'a> {
         let address = column(1)?;
         let flags = column(2)?;
         let primary = column(3).unwrap_or_default();
-        let _ping = column(4)?;
+        let ping = column(4)?;
         let pong = column(5)?;
         let epoch = column(6)?;
         let link = column(7)?;
@@ -62,7 +77,7 @@ impl<'a> NodeLine<'a> {
         };
         let connected = link == b"connected";
         let slots = line.get(ends[7] + 1..).unwrap_or_default();
-        Some(Self { id, address, flags, myself, primary, head, epoch, connected, pong, slots })
+        Some(Self { id, address, flags, myself, primary, head, epoch, connected, ping, pong, slots })
     }
 
     /// Position of the open slots in `slots`. They are at the end, and few lines have any.
@@ -93,6 +108,22 @@ impl<'a> NodeLine<'a> {
     /// Time of the last pong, by the server's clock.
     fn last_pong(&self) -> WallTime {
         WallTime(parse_digits(self.pong).unwrap_or(0).saturating_mul(1000))
+    }
+
+    /// The link of this line, if its times do not fit the time of the reply.
+    fn find_doubtful_link(&self, written: ReplyTime) -> Option<DoubtfulLink> {
+        let ping = WallTime(parse_digits(self.ping)?.saturating_mul(1000));
+        let last_pong = self.last_pong();
+        let is_overdue = ping.0 > 0 && written.earliest.seconds_since(ping) > DoubtfulLink::TOLERANCE;
+        let is_pong_in_future = written.is_before(last_pong);
+        let is_silence_hidden = is_overdue && self.connected && !self.is_flagged();
+        if !is_silence_hidden && !is_pong_in_future {
+            return None;
+        }
+
+        // A pong ends the wait, so a ping from before the change of the clock is overdue, too.
+        let unanswered_ping = (is_overdue || written.is_before(ping)).then_some(ping);
+        Some(DoubtfulLink { peer: NodeId::parse(self.id)?, unanswered_ping, last_pong, is_pong_in_future })
     }
 
     /// Hash of the topology columns. The hashes of all lines are added up, so that their order does not matter.
@@ -146,18 +177,29 @@ fn fixed_hasher() -> impl Hasher {
     foldhash::quality::FixedState::with_seed(0).build_hasher()
 }
 
-/// Parses the reply. The node table is taken from `tables` if it is known.
-pub(super) fn parse_cluster_nodes(
+/// Parses a reply of which the time on the server is not known.
+fn parse_cluster_nodes(
     reply: &Reply,
     queried_at: MonotonicTime,
     tables: &mut NodeTables,
 ) -> Result<ClusterNodes, ParseError> {
+    parse_with_links(reply, queried_at, None, tables).map(|(nodes, _)| nodes)
+}
+
+/// Parses the reply, and lists its doubtful links. The node table is taken from `tables` if it is known.
+pub(super) fn parse_with_links(
+    reply: &Reply,
+    queried_at: MonotonicTime,
+    written: Option<ReplyTime>,
+    tables: &mut NodeTables,
+) -> Result<(ClusterNodes, Vec<DoubtfulLink>), ParseError> {
     let text = reply.bytes().ok_or_else(|| ParseError::new("a bulk reply", "CLUSTER NODES"))?;
     let mut fingerprint = 0u64;
     let mut own = None;
     let mut disconnected_peers = Vec::new();
     let mut last_pongs = Vec::new();
     let mut receives_pongs = None;
+    let mut links = Vec::new();
 
     for (number, line) in split_lines(text) {
         let line = split_columns(number, line)?;
@@ -175,6 +217,7 @@ pub(super) fn parse_cluster_nodes(
         if line.is_flagged() || !line.connected {
             last_pongs.push((parse_id(number, line.id)?, line.last_pong()));
         }
+        links.extend(written.and_then(|written| line.find_doubtful_link(written)));
     }
 
     let (myself, open_slots) =
@@ -191,7 +234,18 @@ pub(super) fn parse_cluster_nodes(
     last_pongs.sort_unstable();
     disconnected_peers.shrink_to_fit();
     last_pongs.shrink_to_fit();
-    Ok(ClusterNodes { queried_at, myself, table, open_slots, disconnected_peers, last_pongs, receives_pongs })
+    links.sort_unstable_by_key(|link| link.peer);
+
+    let nodes = ClusterNodes {
+        queried_at,
+        myself,
+        table,
+        open_slots,
+        disconnected_peers,
+        last_pongs,
+        receives_pongs,
+    };
+    Ok((nodes, links))
 }
 
 /// Parses a reply that is not part of a poll.

@@ -54,6 +54,7 @@ fn has_lost_majority(view: &ClusterView, member: &Member) -> bool {
 fn is_seen_by_peers(view: &ClusterView, member: &Member, is_stopped: bool) -> bool {
     let mut rows = view.matching_peer_rows(member.id, |row| !row.is_flagged() && row.address.is_some());
     !member.is_failed
+        && !view.find_signs(member).is_lost
         && member.replaced_by.is_none()
         && rows.any(|(peer, _)| !(peer.is_failed || is_stopped && peer.is_disconnected_from(member.id)))
 }

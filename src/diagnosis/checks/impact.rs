@@ -4,9 +4,11 @@
 
 mod failing_slots;
 mod refusing_primaries;
+mod served_clients;
 
 pub(super) use failing_slots::{
     confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
     slots_failing_with,
 };
 pub(super) use refusing_primaries::{REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries};
+pub(super) use served_clients::{are_clients_served, is_serving_clients};

@@ -10,8 +10,8 @@ mod stall_steps;
 
 pub(super) use absent_nodes::{with_absent_nodes, with_absent_nodes_of_its_shards};
 pub(super) use last_reply::{
-    seconds_since_any_pong, seconds_since_last_pong, seconds_since_last_reply, seconds_since_pong_to,
-    was_seen_until_failure,
+    describe_missing_flags, seconds_since_any_pong, seconds_since_last_pong, seconds_since_last_reply,
+    seconds_since_pong_to, was_seen_until_failure,
 };
 pub(super) use last_work::{describe_last_work, describe_work, is_blocked_by_its_work};
 pub(super) use restarts::{Restarts, list_restarts};

@@ -16,6 +16,7 @@ pub(super) mod replication_lag_critical;
 pub(super) mod resync_loop;
 mod unacknowledged;
 
+pub(super) use clock_skew::note_exporter_clock;
 pub(super) use full_sync_estimate::estimate_full_sync;
 pub use lag_limits::list_lag_limits;
 pub use lagging_replica::find_replication_lag;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -174,13 +175,20 @@ impl Owner {
             return;
         }
 
+        // The poll in `served_at` has not seen it serve if that is the first one, or if it has seen nothing.
+        let is_start_unseen = !self.is_silent && (self.has_missed_poll || self.served_at == view.polled_at);
         self.is_silent = true;
         self.has_missed_poll |= member.and_then(Member::info).is_none();
-        // Perhaps only the exporter does not reach it: then it cannot have been silent for longer than this.
-        if !is_down && member.is_some_and(|member| view.is_reported_healthy(member)) {
+
+        let Some(member) = member else { return };
+        let may_serve = !is_down && !signs.is_uncovered && view.is_reported_healthy(member);
+        if may_serve && view.find_peer_contact(member).reaching > 0 {
+            // Perhaps only the exporter does not reach it: then it cannot have been silent for longer than this.
             let silence = MAX_UNFLAGGED_SILENCE * view.node_timeout();
-            let alive = view.polled_at.minus(std::time::Duration::from_secs_f64(silence));
-            self.served_at = self.served_at.max(alive);
+            self.served_at = self.served_at.max(view.polled_at.minus(Duration::from_secs_f64(silence)));
+        } else if is_start_unseen && let Some(silence) = view.find_peer_contact(member).silence {
+            let silence = Duration::try_from_secs_f64(silence).unwrap_or_default();
+            self.served_at = self.served_at.min(view.polled_at.minus(silence));
         }
     }
 }

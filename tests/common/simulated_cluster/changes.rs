@@ -88,6 +88,11 @@ impl Cluster {
         self.with(name, |node| node.ahead = by)
     }
 
+    /// Sets a node's clock back. The pongs in its node table are from before that.
+    pub(crate) fn clock_set_back(self, name: &str, by: Duration) -> Self {
+        self.with(name, |node| node.set_back = by)
+    }
+
     // Views.
 
     /// Sets the flag (none, PFAIL or FAIL) that one node shows for another.

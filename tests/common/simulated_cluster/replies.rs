@@ -154,7 +154,7 @@ impl Cluster {
 
     /// The node's clock at the time of the query.
     pub(super) fn clock_of(&self, node: &Node) -> MonotonicTime {
-        self.at.plus(node.late).plus(node.ahead)
+        self.at.plus(node.late).plus(node.ahead).minus(node.set_back)
     }
 
     fn refusal(&self, node: &Node, command_id: CommandId) -> Option<String> {
@@ -224,7 +224,11 @@ impl Cluster {
         let hostname = row.hostname.as_ref().map(|host| format!(",{host}")).unwrap_or_default();
         let primary =
             row.primary.as_ref().map_or("-".to_owned(), |primary| self.nodes[primary].id.to_string());
-        let ping = if row.link_up { 0 } else { self.at.0 / 1000 - 500 };
+        let ping = match row.unanswered_for {
+            Some(wait) => self.at.minus(wait).0 / 1000,
+            None if row.link_up => 0,
+            None => self.at.0 / 1000 - 500,
+        };
         let link = if row.link_up || own.is_some() { "connected" } else { "disconnected" };
         let pong = self.at.0 / 1000 - self.measure_silence(name, row).as_millis() as u64;
         let mut line = format!(

@@ -5,3 +5,4 @@ mod ownership;
 mod remaining_copies;
 mod service_gaps;
 mod silent_owners;
+mod unflagged_owners;

@@ -3,6 +3,7 @@
 //!
 //! The view has the signs that two polls show. `trackers::service_signs` adds those that need the stalls or a list of clients.
 
+use super::peer_contact::is_lost_to_peers;
 use super::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::gap_reason::GapReason;
@@ -34,6 +35,8 @@ pub struct ServiceSigns {
     pub feeds_replica: bool,
     /// Whether its process or host has ended: nothing accepts connections there, and no peer is connected to it.
     pub has_ended: bool,
+    /// Whether neither the exporter nor another node reaches it, and the flag FAIL is overdue.
+    pub is_lost: bool,
     /// Whether it accepts connections, and has stopped replying.
     pub is_slow: bool,
     /// Whether this poll has found a stall that is longer than a reply may take.
@@ -73,6 +76,10 @@ impl ServiceSigns {
             ..Self::default()
         };
 
+        if is_silent && !member.is_failed && !signs.feeds_replica && is_unreachable(member) {
+            let was_lost = previous.is_some_and(|previous| previous.find_signs(member).is_lost);
+            signs.is_lost = is_lost_to_peers(view, member, was_lost);
+        }
         if member.owns_slots() {
             signs.outage = signs.find_outage(view, previous, member);
             signs.is_slow |= signs.outage == Some(OutageReason::Unresponsive);
@@ -124,9 +131,12 @@ impl ServiceSigns {
             Some(OutageReason::Failed)
         } else if !view.is_reported_healthy(owner) {
             Some(OutageReason::Unreachable)
+        } else if !self.feeds_replica
+            && previous.is_some_and(|previous| is_unresponsive(view, previous, owner))
+        {
+            Some(OutageReason::Unresponsive)
         } else {
-            let is_unresponsive = previous.is_some_and(|previous| is_unresponsive(view, previous, owner));
-            (is_unresponsive && !self.feeds_replica).then_some(OutageReason::Unresponsive)
+            self.is_lost.then_some(OutageReason::Unreachable)
         }
     }
 }

@@ -18,7 +18,7 @@ pub struct Coverage {
     pub owner_gone: SlotSet,
     /// A majority flags the owner FAIL.
     pub owner_failed: SlotSet,
-    /// The owner does not reply, and a peer flags it or no peer reports it as healthy. Where nodes do not observe each other:
+    /// The owner does not reply, and a peer flags it or no peer reaches it any more. Where nodes do not observe each other:
     /// it has not replied in this poll and the previous one.
     pub owner_unreachable: SlotSet,
     /// The owner has accepted connections and has not replied in this poll and the previous one, although no peer flags it: a

@@ -81,18 +81,16 @@ impl Restart {
         self.seen_at >= first && end.seconds_since(self.last_seen.at) > 0.001
     }
 
-    /// The words that follow "restarted"; none if nothing points to a cause.
+    /// The words that follow "restarted"; none without a sign. They name no cause, because a clean stop can follow each sign.
     pub fn describe_cause(&self) -> &'static str {
         match self.sign {
-            Some(RestartSign::MemoryGrew(_) | RestartSign::HostMemoryFull(_) | RestartSign::Fork) => {
-                ", probably killed for lack of memory"
-            }
-            Some(RestartSign::Loading) => {
-                " while loading data, probably killed by a liveness probe or for lack of memory"
-            }
-            Some(RestartSign::Blocked) => " after being blocked, probably killed by a liveness probe",
+            Some(RestartSign::MemoryGrew(_)) => " after its memory had grown",
+            Some(RestartSign::HostMemoryFull(_)) => " after using most of the memory of its host",
+            Some(RestartSign::Fork) => " after a fork",
+            Some(RestartSign::Loading) => " while loading data",
+            Some(RestartSign::Blocked) => " after being blocked",
             Some(RestartSign::HostSilent) => " after its host had stopped replying",
-            Some(RestartSign::NewAddress) => " at a new address, probably in a new pod",
+            Some(RestartSign::NewAddress) => " at a new address",
             Some(RestartSign::NewVersion) => " with another version",
             None => "",
         }

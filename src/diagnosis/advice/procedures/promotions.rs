@@ -34,6 +34,8 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
             }
         }
 
+        request.skips_election |= primary.is_some_and(|primary| may_election_hang(view, replica, primary));
+
         options.push(request.to_flags().join(" "));
         primaries.extend(primary);
     }
@@ -45,6 +47,16 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
         .with_nodes(role::CHOSEN, replicas.iter().copied())
         .with_nodes("REPLACED", primaries)
         .with_words("OPTIONS", options)
+}
+
+/// Whether a replica has the votes to replace a primary that nobody reaches, and may still not be elected. After the clocks were set
+/// back, the time of an earlier election can be in the future, and Redis starts no new one until then.
+fn may_election_hang(view: &ClusterView, replica: &Member, primary: &Member) -> bool {
+    !view.is_pasted
+        && view.members.iter().any(Member::has_clock_set_back)
+        && primary.owns_slots()
+        && matches!(find_liveness(view, primary), Liveness::Stopped | Liveness::Silent)
+        && can_elect(view, replica)
 }
 
 fn can_elect(view: &ClusterView, replica: &Member) -> bool {

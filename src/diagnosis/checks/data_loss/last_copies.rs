@@ -258,7 +258,7 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
         return LastCopy::Probable;
     }
     // Only the exporter does not reach the primary.
-    if !primary.is_up() && view.is_reported_healthy(primary) {
+    if !primary.is_up() && view.is_reported_healthy(primary) && !view.find_signs(primary).is_lost {
         return LastCopy::from(!node.is_link_up());
     }
     // A silent primary still has all its keys when it continues.

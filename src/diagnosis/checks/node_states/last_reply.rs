@@ -54,7 +54,8 @@ fn measure_pong_age(context: &Context<'_>, viewer: &Member, pong: WallTime) -> O
     let age = snapshot.server_time(context.view.wall_clock).seconds_since(pong);
     // A peer that was restarted and has received no pong since reports 0, or the time of its start.
     let is_own_start = snapshot.uptime_seconds().is_some_and(|uptime| age + START_SECONDS > uptime as f64);
-    (pong.0 > 0 && !is_own_start).then_some(age)
+    let is_in_future = age < 0.0 && viewer.has_clock_set_back();
+    (pong.0 > 0 && !is_own_start && !is_in_future).then_some(age)
 }
 
 /// Seconds since any of the `viewers` has received a pong from a node.
@@ -89,4 +90,20 @@ pub(in crate::checks) fn seconds_since_last_reply(context: &Context<'_>, id: Nod
         Seen { age, .. } => Some(to_peers.map_or(age, |since| since.min(age))),
         NeverSeen => to_peers,
     }
+}
+
+/// A sentence about the peers of a node that nobody reaches and nobody flags, with a space before it; empty for other nodes.
+pub(in crate::checks) fn describe_missing_flags(view: &ClusterView, member: &Member) -> String {
+    if !view.find_signs(member).is_lost || member.flagged_by > 0 {
+        return String::new();
+    }
+
+    let cause = if view.members.iter().any(Member::has_clock_set_back) {
+        ": clocks of the nodes were set back".to_owned()
+    } else if let Some(timeout) = view.known_node_timeout() {
+        format!(", with a cluster-node-timeout of {}", format_seconds(timeout))
+    } else {
+        String::new()
+    };
+    format!(" No peer reaches it, but none flags it{cause}.")
 }

@@ -35,10 +35,12 @@ pub(in crate::checks) fn describe_last_work(context: &Context<'_>, member: &Memb
         }
         _ if is_blocked_by_its_work(context, member) => " It is probably still blocked by that.",
         Work::ReceivingSync | Work::Loading if has_ended => {
-            " It may have been killed by a liveness probe or for lack of memory."
+            " It may have been killed by a liveness probe or for lack of memory, or stopped on purpose."
         }
-        Work::Script | Work::LongCommands(_) if has_ended => " It may have been killed by a liveness probe.",
-        Work::Child(_) if has_ended => " It may have been killed for lack of memory.",
+        Work::Script | Work::LongCommands(_) if has_ended => {
+            " It may have been killed by a liveness probe, or stopped on purpose."
+        }
+        Work::Child(_) if has_ended => " It may have been killed for lack of memory, or stopped on purpose.",
         _ => "",
     };
     format!(" When last seen, it was {}.{meaning}", describe_work(work))

@@ -4,9 +4,6 @@
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::restart::{Restart, RestartSign};
 
-/// The causes that remain if a process has shown no sign.
-const REMAINING_CAUSES: &str = " It may have crashed, or been killed for lack of memory, or been stopped on purpose: its log shows which.";
-
 /// The recent restarts of the nodes of a shard, oldest first.
 pub(in crate::checks) fn list_restarts<'a>(context: &Context<'a>, shard: &str) -> Vec<&'a Restart> {
     let is_in_shard = |id| context.view.member(id).is_some_and(|member| *member.shard == *shard);
@@ -33,7 +30,7 @@ impl<'a> Restarts<'a> {
         Some(Self { all, typical })
     }
 
-    /// A sentence without its full stop: `10.0.0.1:6379 restarted 3 times, probably killed for lack of memory`.
+    /// A sentence without its full stop: `10.0.0.1:6379 restarted 3 times after its memory had grown`.
     pub(in crate::checks) fn describe(&self) -> String {
         self.describe_without_cause() + self.typical.describe_cause()
     }
@@ -51,7 +48,7 @@ impl<'a> Restarts<'a> {
 
     /// The sentences about the previous process, each with a space before it.
     pub(in crate::checks) fn describe_process(&self) -> String {
-        self.typical.describe_memory() + if self.typical.sign.is_none() { REMAINING_CAUSES } else { "" }
+        self.typical.describe_memory() + describe_possible_causes(self.typical.sign)
     }
 
     /// Makes them the cause of a finding: they follow its text, and decide its steps.
@@ -86,6 +83,25 @@ impl<'a> Restarts<'a> {
             .with_nodes("LIMITED", limited.iter().copied())
             .with_nodes(role::RUNNING, nodes.iter().copied().filter(|node| node.has_its_address()))
             .with_nodes("RESTARTED", nodes.iter().copied())
+    }
+}
+
+/// A sentence with the causes that fit a sign, with a space before it. No reply shows how a process has ended.
+fn describe_possible_causes(sign: Option<RestartSign>) -> &'static str {
+    match sign {
+        Some(RestartSign::MemoryGrew(_) | RestartSign::HostMemoryFull(_) | RestartSign::Fork) => {
+            " The logs show whether it ran out of memory, or was stopped on purpose."
+        }
+        Some(RestartSign::Loading) => {
+            " The logs show whether a liveness probe, lack of memory or a stop on purpose ended it."
+        }
+        Some(RestartSign::Blocked) => {
+            " The logs show whether a liveness probe or a stop on purpose ended it."
+        }
+        Some(RestartSign::HostSilent | RestartSign::NewAddress | RestartSign::NewVersion) => "",
+        None => {
+            " It may have crashed, or been killed for lack of memory, or been stopped on purpose: its log shows which."
+        }
     }
 }
 

@@ -159,7 +159,7 @@ fn build_gossip_finding(
     let nodes = context.view.members.len();
     let timeout = context.node_timeout();
     let mut details = format!(
-        "That is because {}. {} with a node timeout of {timeout:.0} s {} {bound:.1}/s.",
+        "That is because {}. {} with a node timeout of {timeout} s {} {bound:.1}/s.",
         cause.words,
         format_count(nodes, "node"),
         choose_form(nodes, "explains", "explain")

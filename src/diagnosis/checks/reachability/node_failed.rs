@@ -9,6 +9,7 @@ use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
 use crate::checks::data_loss::{find_primary_with_loss, needs_protection};
 use crate::checks::framework::remembered::last_keys;
+use crate::checks::impact::{are_clients_served, is_serving_clients};
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
 use rce_cluster::model::node_snapshot::ClusterInfo;
@@ -73,7 +74,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         ),
         Some((takeover, service)) => (
             format!("Failed {role} {member}: {takeover}."),
-            format!("{service}.{work} The shard has one copy less; {flags}."),
+            format!("{service}{work} The shard has one copy less; {flags}."),
         ),
         None => (format!("Failed {role} {member}: {flags}."), work),
     };
@@ -157,13 +158,14 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
 /// `None` if it still owns slots, or nothing shows a failover.
 fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<(String, &'static str)> {
     let successor = context.view.find_successor(failed)?;
-    let is_covered = context.view.coverage.covered == SlotSet::all();
     let served = if context.history.data_losses.contains_key(&successor.id) {
-        "The new primary lacks most of its keys"
-    } else if is_covered {
-        "Clients are served"
+        "The new primary lacks most of its keys."
+    } else if are_clients_served(context) {
+        "Clients are served."
+    } else if is_serving_clients(context, successor) {
+        "The new primary serves its slots."
     } else {
-        "The new primary serves its slots"
+        ""
     };
 
     let takeover = if successor.shard == failed.shard {

@@ -52,7 +52,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
         let Some(finding) = evaluate_member(context, member) else { continue };
         let is_alive = member.flagged_by == 0 && finding.situation == situation::NO_CONNECTION;
-        if internal.is_some() && is_alive && member.has_connect_failure() {
+        if internal.is_some()
+            && is_alive
+            && member.has_connect_failure()
+            && context.view.find_peer_contact(member).reaching > 0
+        {
             hidden.push(member);
         } else {
             findings.push(finding);
@@ -90,21 +94,8 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
         return None;
     }
 
-    let not_flagging = count_not_flagging(context, member);
-    let flagged = find_flagging_peers(context, member.id, FailureFlag::Pfail).count;
-    let flagging = format_count_with(flagged, "peer flags", "peers flag");
     let signs = context.view.find_signs(member);
-    let peers = match (not_flagging, flagged) {
-        (1.., 0) if signs.has_ended => {
-            "its peers have lost their links to it, but none flags it yet".to_owned()
-        }
-        (alive, 0) => format!("{} it alive", format_count_with(alive, "peer sees", "peers see")),
-        (0, _) => format!("{flagging} it as PFAIL or FAIL, but no majority does"),
-        (alive, _) => {
-            format!("{flagging} it as PFAIL or FAIL, {} it alive", format_count_with(alive, "sees", "see"))
-        }
-    };
-
+    let peers = describe_peers(context, member);
     let cause = member.error_cause().or(member.announced_address_cause);
     let details = format!("Error: {error}; {peers}.{}", describe_last_work(context, member));
     let mut finding = build_finding(context, member, format!("No reply from {member}."), error, cause)
@@ -112,6 +103,9 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     // Until its peers flag it, no other finding names these slots. That takes as long as the node timeout.
     if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
         finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
+    }
+    if signs.is_lost && signs.is_uncovered {
+        finding.caused_by = Some("slots_uncovered");
     }
 
     Some(match wrong_address {
@@ -169,8 +163,24 @@ fn find_refused_logins<'a>(context: &Context<'a>) -> Option<(Finding, Vec<&'a Me
     ))
 }
 
-fn count_not_flagging(context: &Context<'_>, member: &Member) -> usize {
-    context.view.peer_rows(member.id).filter(|(_, row)| !row.is_flagged()).count()
+/// What the peers report about a node, as a part of a sentence.
+fn describe_peers(context: &Context<'_>, member: &Member) -> String {
+    let contact = context.view.find_peer_contact(member);
+    let flagged = find_flagging_peers(context, member.id, FailureFlag::Pfail).count;
+    let flagging = format_count_with(flagged, "peer flags", "peers flag");
+
+    match (contact.reaching, flagged) {
+        (_, 0) if !context.view.facts.has_gossip => "the nodes do not observe each other".to_owned(),
+        (0, 0) if contact.missing > 0 && context.view.find_signs(member).has_ended => {
+            "its peers have lost their links to it, but none flags it yet".to_owned()
+        }
+        (0, 0) => "no peer reports a recent pong from it, and none flags it".to_owned(),
+        (alive, 0) => format!("{} it alive", format_count_with(alive, "peer sees", "peers see")),
+        (0, _) => format!("{flagging} it as PFAIL or FAIL, but no majority does"),
+        (alive, _) => {
+            format!("{flagging} it as PFAIL or FAIL, {} it alive", format_count_with(alive, "sees", "see"))
+        }
+    }
 }
 
 fn build_finding(
@@ -187,7 +197,7 @@ fn build_finding(
         .with_evidence("error", error.to_string())
         .with_optional_evidence("advice", cause.and_then(ErrorCause::advice))
         .with_word("KIND", member.find_script_kind())
-        .with_evidence("held_alive_by", Count(count_not_flagging(context, member) as u64))
+        .with_evidence("held_alive_by", Count(context.view.find_peer_contact(member).reaching as u64))
         .with_evidence("suspected_by", flagging.labels())
         .with_optional_evidence("and_more", flagging.unnamed_count())
 }

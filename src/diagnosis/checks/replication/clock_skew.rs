@@ -7,7 +7,11 @@
 //! one. All bounds apply together, widened by the possible drift, until a new one contradicts them: then a clock was set,
 //! and only the new one applies. Two clocks differ at least by the gap between their bounds; slow replies widen the bounds
 //! and never cause a difference.
+//!
+//! Clocks that agree with each other are compared with that of the exporter. Either side can be wrong, so a difference is only a note,
+//! unless the nodes themselves show that their clocks were set back. They may then fail to flag a dead peer.
 
+use crate::checks::Note;
 use crate::checks::failover::replicas_for_handover;
 use crate::checks::prelude::*;
 
@@ -22,6 +26,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_clock_offset_seconds"],
 };
 
+/// Seconds by which all nodes may differ from the exporter, even with a lower limit. Such a difference changes no expiry in a failover.
+const MIN_COMMON_OFFSET: f64 = 5.0;
+
 /// Bounds of the offset of a node's clock from the exporter's wall clock, in seconds; positive if the node is ahead.
 struct OffsetBounds<'a> {
     node: Node<'a>,
@@ -30,8 +37,7 @@ struct OffsetBounds<'a> {
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let clocks: Vec<OffsetBounds<'_>> =
-        context.replying_nodes().filter_map(|node| offset_bounds(context, node)).collect();
+    let clocks = list_clocks(context);
     if clocks.len() < 2 {
         let nodes = format_count_with(clocks.len(), "node reports its", "nodes report their");
         return Unknown(format!("{nodes} clock, and a comparison needs two"));
@@ -42,7 +48,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let (Some(ahead), Some(behind)) = (ahead, behind) else { return Clear };
     let difference = ahead.low - behind.high;
     if difference <= context.limits.clock_skew_seconds {
-        return Clear;
+        return CheckState::from_findings(find_clocks_set_back(context, &clocks));
     }
 
     let headline = format!(
@@ -58,9 +64,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     // The clock that is farther from those of most nodes is wrong; of two nodes, the one that is ahead.
     middles.sort_by(f64::total_cmp);
     let usual = middles[(middles.len() - 1) / 2];
-    let wrong = if usual - behind.high > ahead.low - usual { behind } else { ahead };
+    // A clock that was set back and is behind that of the exporter is wrong, even if most clocks are like it.
+    let is_set_back = behind.high < -MIN_COMMON_OFFSET && behind.node.member.has_clock_set_back();
+    let wrong = if is_set_back || usual - behind.high > ahead.low - usual { behind } else { ahead };
+    let details = describe_offset(context, usual)
+        .map(|offset| format!("The median clock of the nodes is {offset}, which may itself be wrong."));
 
     Finding::new(Subject::nodes([ahead.node, behind.node]), headline)
+        .with_details(details.unwrap_or_default())
         .with_evidence("ahead", &ahead.node.member.label)
         .with_evidence("behind", &behind.node.member.label)
         .with_evidence("difference", Seconds(difference))
@@ -69,6 +80,62 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_nodes(role::WRONG, [wrong.node.member])
         .with_nodes(role::REPLICA, replicas_for_handover(context, wrong.node.member).next())
         .into()
+}
+
+/// The finding for clocks that agree, and were set back to a time behind that of the exporter.
+fn find_clocks_set_back(context: &Context<'_>, clocks: &[OffsetBounds<'_>]) -> Option<Finding> {
+    let offset = measure_common_offset(clocks)?;
+    let words = describe_offset(context, offset)?;
+    if offset > 0.0 || !clocks.iter().any(|clock| clock.node.member.has_clock_set_back()) {
+        return None;
+    }
+
+    let nodes = clocks.iter().map(|clock| clock.node.member);
+    let headline = format!("The clocks of {} nodes are {words}.", clocks.len());
+    let finding = Finding::new(Subject::nodes(nodes.clone()), headline)
+        .with_details("They were set back: nodes report past events with times in the future. Failovers may not work until the clocks are right.")
+        .with_evidence("difference", Seconds(-offset))
+        .with_nodes(role::WRONG, nodes);
+    Some(finding)
+}
+
+/// The note about clocks that all differ from that of the exporter, if nothing shows which side is wrong.
+pub(in crate::checks) fn note_exporter_clock(context: &Context<'_>) -> Option<Note> {
+    let clocks = list_clocks(context);
+    let offset = measure_common_offset(&clocks)?;
+    let words = describe_offset(context, offset)?;
+    if !context.is_enabled(&CHECK) || evaluate(context) != Clear {
+        return None;
+    }
+
+    let summary = format!(
+        "The clocks of all nodes that reply are {words}. The exporter's clock may be the wrong one: check the time \
+         synchronisation on both sides"
+    );
+    let content =
+        Finding::new(Subject::cluster(), summary).with_evidence("difference", Seconds(offset.abs()));
+    Some(Note { code: "exporter_clock_differs", content, shell_commands: Vec::new() })
+}
+
+/// Seconds by which every clock is at least ahead of the exporter's; negative if all are behind.
+fn measure_common_offset(clocks: &[OffsetBounds<'_>]) -> Option<f64> {
+    let lowest = clocks.iter().map(|clock| clock.low).reduce(f64::min)?;
+    let highest = clocks.iter().map(|clock| clock.high).reduce(f64::max)?;
+    Some(if lowest > 0.0 { lowest } else { highest.min(0.0) })
+}
+
+/// Words such as `60 min behind that of the exporter`; `None` if the offset does not matter.
+fn describe_offset(context: &Context<'_>, offset: f64) -> Option<String> {
+    if context.view.is_pasted || offset.abs() <= context.limits.clock_skew_seconds.max(MIN_COMMON_OFFSET) {
+        return None;
+    }
+
+    let direction = if offset > 0.0 { "ahead of" } else { "behind" };
+    Some(format!("{} {direction} that of the exporter", format_seconds(offset.abs())))
+}
+
+fn list_clocks<'a>(context: &Context<'a>) -> Vec<OffsetBounds<'a>> {
+    context.replying_nodes().filter_map(|node| offset_bounds(context, node)).collect()
 }
 
 fn offset_bounds<'a>(context: &Context<'_>, node: Node<'a>) -> Option<OffsetBounds<'a>> {

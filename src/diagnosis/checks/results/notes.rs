@@ -6,6 +6,7 @@ use crate::checks::prelude::*;
 use crate::checks::reachability::{
     note_failing_seeds, note_optional_rights, note_publish_load, note_regular_pings,
 };
+use crate::checks::replication::note_exporter_clock;
 use crate::checks::requests::{note_possible_pauses, note_stopped_requests};
 use crate::checks::settings::note_unlimited_replica_age;
 
@@ -22,5 +23,6 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
         .chain(note_unresolved(context))
         .chain(note_stopped_requests(context))
         .chain(note_unlimited_replica_age(context))
+        .chain(note_exporter_clock(context))
         .collect()
 }

@@ -2,6 +2,8 @@
 //! is flagged by a peer, accepts connections without replying for two polls, is loading, or is gone. This does not depend on
 //! `cluster_state`, which is `ok` under `cluster-require-full-coverage no` and is the opinion of a single node anyway.
 //!
+//! An owner that no peer reaches needs no flag after a limited time: see the module `peer_contact` of the view.
+//!
 //! Each owner has its own finding, since its shard has its own cause and consequences.
 //!
 //! An owner that is gone does not come back without help, and Redis promotes no replica for it: see the module `owner_gone`.
@@ -17,7 +19,7 @@ use crate::checks::connections::{connections_refused, find_refusal};
 use crate::checks::failover::group_candidates;
 use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
 use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
-use crate::checks::node_states::{Restarts, describe_last_work, list_restarts};
+use crate::checks::node_states::{Restarts, describe_last_work, describe_missing_flags, list_restarts};
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::event_log::restart::RestartSign;
@@ -214,7 +216,8 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
         .with_details(circumstances)
         .with_details(format!("{}.", capitalize(&effect)));
 
-    if context.view.is_flagged(owner) && !owner.is_up() && !owner.is_busy() {
+    let is_missed = context.view.is_flagged(owner) || context.view.find_signs(owner).is_lost;
+    if is_missed && !owner.is_up() && !owner.is_busy() {
         let has_replica = context.view.followers(owner.id).any(Member::is_up);
         finding.title = Some(if has_replica { "Shard without a primary" } else { "Dead shard" });
     }
@@ -273,7 +276,7 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> (&'sta
         "is down"
     };
 
-    (state, describe_replicas(context, owner, state))
+    (state, describe_replicas(context, owner, state) + &describe_missing_flags(context.view, owner))
 }
 
 /// A sentence about why no replica serves the slots of an owner that is in this state.

@@ -52,7 +52,7 @@ pub(super) fn render_section(view: &ClusterView) -> Markup {
                     p.quiet { "First " (MAX_ROWS_AND_COLUMNS) " of " (format_count(rows.len(), "row")) " and " (format_count(columns.len(), "column")) "." }
                 }
                 p.quiet.legend {
-                    (render_legend_symbol("ok", "✓")) " alive " (render_legend_symbol("suspected", "?")) " PFAIL (fail?) " (render_legend_symbol("failed", "✕"))
+                    (render_legend_symbol("ok", "✓")) " not flagged " (render_legend_symbol("suspected", "?")) " PFAIL (fail?) " (render_legend_symbol("failed", "✕"))
                     " FAIL (fail) " (render_legend_symbol("absent", "–")) " not in its node table " (render_legend_symbol("unreachable", "!")) " unreachable"
                 }
             }
@@ -189,7 +189,7 @@ fn render_reachability_cell(view: &ClusterView, column: &[usize]) -> Markup {
 
 fn render_health_cell(health: Option<FailureFlag>) -> Markup {
     match health {
-        Some(FailureFlag::NotFlagged) => render_cell("ok", "✓", "alive"),
+        Some(FailureFlag::NotFlagged) => render_cell("ok", "✓", "not flagged"),
         Some(FailureFlag::Pfail) => render_cell("suspected", "?", "PFAIL"),
         Some(FailureFlag::Fail) => render_cell("failed", "✕", "FAIL"),
         None => render_cell("absent", "–", "not in its node table"),

@@ -88,12 +88,12 @@ fn gaps_name_their_restarts_and_the_probable_cause() {
     let ends_slowly: Behaviour = |cluster, name, age, left| {
         if left <= 2 { cluster.hang(name) } else { grows(cluster, name, age, left) }
     };
-    let memory = ("restarts_for_lack_of_memory", ", probably killed for lack of memory.");
+    let memory = ("restarts_for_lack_of_memory", " after its memory had grown.");
     for (behave, down, (situation, cause)) in [
         (grows as Behaviour, 1, memory),
         (ends_slowly, 4, memory),
-        (forks, 4, memory),
-        (hangs, 1, ("restarts_when_blocked", " after being blocked, probably killed by a liveness probe.")),
+        (forks, 4, ("restarts_for_lack_of_memory", " after a fork.")),
+        (hangs, 1, ("restarts_when_blocked", " after being blocked.")),
         (is_steady, 1, ("restarts_without_a_sign", ".")),
     ] {
         let (runs, _) = poll_at_every_offset(140, |second| restart_repeatedly("m1", 3, down, behave, second));
@@ -160,7 +160,7 @@ fn fail_over(second: u64, returned: fn(Cluster) -> Cluster) -> Cluster {
 #[test]
 fn failover_names_the_restart_of_the_old_primary() {
     let (runs, _) = poll_at_every_offset(85, |second| fail_over(second, |cluster| cluster));
-    let words = format!("{M1} restarted, probably killed for lack of memory");
+    let words = format!("{M1} restarted after its memory had grown");
     assert_diagnosis(&runs, "failover_happened", "restarts_for_lack_of_memory", &words);
     assert_eq!(evidence(runs[0].finding("failover_happened"), "memory_before_restart"), "380.0 MB");
     let moved = |cluster: Cluster| cluster.at("m1", &Address::new("10.0.0.99", 6379));

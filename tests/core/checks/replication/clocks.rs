@@ -129,3 +129,27 @@ fn change_of_the_wall_clock_causes_no_finding() {
         assert_eq!(watch.poll(&healthy()).firing(), [""; 0], "{ahead}");
     }
 }
+
+#[test]
+fn clocks_that_were_all_set_back_are_reported_without_a_handover() {
+    let cluster = on_all(healthy(), |cluster, name| cluster.clock_set_back(name, Duration::from_secs(3600)));
+    let checked = poll_once(&cluster);
+    let summary = &checked.finding("clock_skew").summary;
+    assert!(summary.contains("60 min behind") && summary.contains("set back"), "{summary}");
+    assert_eq!(commands(&checked, "clock_skew"), [""; 0]);
+}
+
+#[test]
+fn clock_of_the_exporter_is_doubted_when_all_nodes_agree() {
+    for (seconds, expected) in [(-3600, Some("60 min ahead of")), (30, Some("30 s behind")), (2, None)] {
+        let mut watch = PollSequence::default();
+        watch.analyzer.wall_clock = WallClock::ahead_by(seconds * 1_000_000);
+        let checked = watch.poll(&healthy());
+        let note = checked.0.notes.iter().find(|note| note.code == "exporter_clock_differs");
+        assert_eq!(note.is_some(), expected.is_some(), "{seconds}");
+        if let (Some(note), Some(words)) = (note, expected) {
+            let summary = &note.content.summary;
+            assert!(summary.contains(words) && summary.contains("may be the wrong one"), "{summary}");
+        }
+    }
+}

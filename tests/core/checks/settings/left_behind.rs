@@ -43,7 +43,13 @@ fn full_coverage_is_set_back_when_the_shard_is_back() {
     assert_way_back(&back, "emergency_value_left", 4, "coverage yes");
     timeline.restart(3600);
     assert_way_back(&timeline.poll(&relax(healthy()), 2), "emergency_value_left", 4, "coverage yes");
-    assert!(timeline.poll(&healthy(), 1).is_clear(DRIFT));
+    let set_back = timeline.poll(&healthy(), 1);
+    assert!(set_back.is_clear(DRIFT));
+
+    // Each poll reads the settings of these nodes.
+    let count_followed =
+        |it: &CheckedPoll| it.0.history.times.nodes.list_with_emergency_values(&it.0.view).len();
+    assert_eq!([count_followed(&back), count_followed(&set_back)], [4, 0]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The summary of a group: what is gone, what the cluster has done, and what clients suffer.
 
 use super::nodes::{measure_spread, name_places};
+use crate::checks::impact::are_clients_served;
 use crate::checks::prelude::*;
 use crate::checks::{NODE_UNREACHABLE, SLOTS_UNCOVERED};
 use rce_cluster::model::finding::NodeGroup;
@@ -79,7 +80,7 @@ pub(super) fn describe_group<'a>(
         if splits > 0 {
             sentences.push("The old primaries lose their last writes when the network heals".to_owned());
         }
-        sentences.extend(describe_clients(away, impact));
+        sentences.extend(describe_clients(context, away, impact));
         sentences.extend(describe_redundancy(away));
     }
 
@@ -130,14 +131,22 @@ fn describe_failovers(away: &AwayNodes<'_>) -> String {
 }
 
 /// What clients notice; `None` if that is not known.
-fn describe_clients(away: &AwayNodes<'_>, impact: Option<&[Impact]>) -> Option<String> {
+fn describe_clients(
+    context: &Context<'_>,
+    away: &AwayNodes<'_>,
+    impact: Option<&[Impact]>,
+) -> Option<String> {
     let effects = impact?.iter().filter(|effect| effect.is_present()).join("; ");
     if !effects.is_empty() {
         return Some(effects);
     }
+    if away.list().any(Member::owns_slots) || !are_clients_served(context) {
+        return None;
+    }
+
     let served =
         if impact?.iter().any(Impact::is_unknown) { "All slots are served" } else { "Clients are served" };
-    (!away.list().any(Member::owns_slots)).then(|| served.to_owned())
+    Some(served.to_owned())
 }
 
 fn describe_redundancy(away: &AwayNodes<'_>) -> Option<String> {
