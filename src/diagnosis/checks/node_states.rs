@@ -1,11 +1,13 @@
-//! What happened to a node before a finding: its last reply, its last work and its restarts. This subject has no check.
+//! What happened to a node before a finding: its last reply, its last work, its network and its restarts. This subject has no check.
 //!
 //! Other subjects may name these as the probable cause of their findings.
 
 mod absent_nodes;
 mod last_reply;
 mod last_work;
+mod network;
 mod restarts;
+mod series;
 mod stall_steps;
 
 pub(super) use absent_nodes::{with_absent_nodes, with_absent_nodes_of_its_shards};
@@ -14,5 +16,7 @@ pub(super) use last_reply::{
     was_seen_until_failure,
 };
 pub(super) use last_work::{describe_last_work, describe_work, is_blocked_by_its_work};
+pub(super) use network::{FullLink, find_full_link, find_packet_loss};
 pub(super) use restarts::{Restarts, list_restarts};
+pub(super) use series::has_series_ended;
 pub(super) use stall_steps::with_steps_for_stall;

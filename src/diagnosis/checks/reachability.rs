@@ -7,6 +7,7 @@ pub(super) mod bus_links_saturated;
 pub(super) mod cluster_unreachable;
 mod flagged_by;
 pub(super) mod gossip_rate_high;
+mod lossy_path;
 mod missing_rights;
 pub(super) mod node_failed;
 pub(super) mod node_suspected;

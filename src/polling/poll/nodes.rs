@@ -155,7 +155,8 @@ impl Nodes {
                 tokio::time::sleep(LOOK_INTERVAL).await;
             }
             let waits = client.idle.lock().take_waits(snapshot.queried_at.plus(snapshot.duration));
-            snapshot.pings = Pings { sent: client.sent_pings, waits };
+            let lost = std::mem::take(&mut client.idle.lock().lost_requests);
+            snapshot.pings = Pings { sent: client.sent_pings, lost, waits };
         }
     }
 

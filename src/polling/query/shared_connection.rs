@@ -9,7 +9,7 @@ use crate::system_clock::now;
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Delay from which a wait may be a stall.
+/// Delay from which a wait may be a stall, or the repetition of a lost packet.
 const LONG_DELAY: Duration = Duration::from_millis(180);
 
 #[derive(Clone, Default)]
@@ -38,6 +38,10 @@ pub(crate) struct IdleConnection {
     /// The late replies that no poll has taken yet, and when the last one came.
     waits: Vec<Wait>,
     pub(crate) waited_at: MonotonicTime,
+    /// When the pending request was sent, if a later one on a further connection has been served.
+    overtaken_since: Option<MonotonicTime>,
+    /// The number of overtaken requests with a long delay that no poll has taken yet.
+    pub(crate) lost_requests: u64,
 }
 
 impl IdleConnection {
@@ -105,6 +109,13 @@ impl IdleConnection {
 
     /// Adds the time of the reply to the last PING or query; `None` if the connection was lost.
     pub(super) fn end_request(&mut self, replied_at: Option<MonotonicTime>) {
+        let overtaken_since = self.overtaken_since.take();
+        if let Some(sent_at) = overtaken_since
+            && replied_at.unwrap_or_else(now).duration_since(sent_at) >= self.path + LONG_DELAY
+        {
+            self.lost_requests += 1;
+        }
+
         match &mut self.wait {
             Some(wait) => wait.end_first(replied_at),
             None => self.replied_at = replied_at.unwrap_or(self.replied_at),
@@ -124,6 +135,9 @@ impl IdleConnection {
         }
         // A stall can begin while TCP repeats a packet.
         if open.is_first_pending() {
+            if wait.scope == Scope::OneConnection {
+                self.overtaken_since.get_or_insert(wait.start);
+            }
             self.start_wait();
         }
         Some(wait)

@@ -1,7 +1,7 @@
 //! Whether the counters of a server show that it was blocked. They decide about the waits that further PINGs could not.
 //!
 //! A blocked server either works for longer than usual, or wakes up for its clients less often than usual: when it sleeps, waits
-//! for a disk or is stopped.
+//! for a disk or is stopped. A server whose clients are cut off also wakes up less often, but its timer and its cluster bus go on.
 //!
 //! The counters are those of the moment in which the server ran INFO. If they were dated by the arrival of the reply, the wake-ups
 //! of its way back would seem to be missing.
@@ -28,6 +28,10 @@ const SHORT_DELAY_WEIGHT: f64 = 0.6;
 const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
 /// Wake-ups for each PING between polls. The other exporter of a pair sends as many, and may share the broken path.
 const WAKE_UPS_PER_PING: f64 = 2.0;
+/// Bus pings that a server can send to each peer at the end of a stall: one is overdue, and one opens a new link.
+const BUS_PINGS_AFTER_STALL: f64 = 2.0;
+/// Bus pings per second that show a running server. Its timer pings a random peer about once a second.
+const MIN_BUS_PING_RATE: f64 = 0.5;
 
 /// Counters of a server, or their growth per second.
 #[derive(Clone, Copy, Debug)]
@@ -36,13 +40,18 @@ struct LoopCounters {
     busy: f64,
     /// Cycles of its event loop; reads from clients where these are not counted.
     wake_ups: f64,
+    /// Pings that it has sent on the cluster bus.
+    bus_pings: f64,
 }
 
 impl LoopCounters {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
         let number = |field| info.number(field).map(Number::as_f64);
+        let cluster_info = snapshot.cluster_info.as_ref().ok();
+        let bus_pings = cluster_info.and_then(|it| it.lines.unsigned("cluster_stats_messages_ping_sent"));
         Some(Self {
+            bus_pings: bus_pings.unwrap_or(0) as f64,
             busy: ThreadTime::from_snapshot(snapshot).map_or(0.0, |time| time.seconds()),
             wake_ups: number("eventloop_cycles").or_else(|| number("total_reads_processed")).unwrap_or(0.0),
         })
@@ -55,6 +64,7 @@ struct ActivityReading {
     server: LoopCounters,
     own_connections: u64,
     own_pings: u64,
+    pause_calls: Option<u64>,
 }
 
 /// The time for which the exporter has waited since the previous reply.
@@ -86,11 +96,13 @@ impl ActivityTracker {
             server: LoopCounters::from_snapshot(snapshot)?,
             own_connections: snapshot.exporter_connections,
             own_pings: snapshot.pings.sent,
+            pause_calls: snapshot.count_pause_calls(),
         };
         let (span, before) =
             self.readings.add(snapshot, snapshot.queried_at.plus(waited), now, Window::PREVIOUS)?;
         let busy = span.growth(now.server.busy, before.server.busy)?;
         let all_wake_ups = span.growth(now.server.wake_ups, before.server.wake_ups)?;
+        let bus_pings = span.growth(now.server.bus_pings, before.server.bus_pings).unwrap_or(0.0);
 
         // A delay on the exporter's path holds up its probes and PINGs, too. Their wake-ups must not count as missing.
         let pings = count_growth(now.own_pings, before.own_pings) as f64;
@@ -99,23 +111,54 @@ impl ActivityTracker {
         let Some(delay) = delay else {
             let connections = count_growth(now.own_connections, before.own_connections) as f64;
             let wake_ups = (wake_ups - connections * WAKE_UPS_PER_CONNECTION).max(0.0);
-            self.add_usual(LoopCounters { busy, wake_ups }, span.seconds);
+            self.add_usual(LoopCounters { busy, wake_ups, bus_pings }, span.seconds);
             return None;
         };
+
+        // CLIENT PAUSE blocks the clients, and lets the cluster bus go on.
+        let growth = LoopCounters { busy, wake_ups, bus_pings };
+        let was_paused = now.pause_calls != before.pause_calls;
+        if !was_paused && bus_pings >= self.count_pings_of_running_bus(snapshot, span.seconds, delay.seconds)
+        {
+            return Some(false);
+        }
+        if self.has_extra_work(growth, span.seconds, delay.seconds) {
+            return Some(true);
+        }
 
         if delay.may_include_clients {
             // Clients that are cut off wake nobody, so only missing cycles of the server's timer prove a stall.
             let expected = self.count_timer_cycles(snapshot) * (span.seconds - delay.seconds / 2.0);
             return Some(all_wake_ups < expected);
         }
-        Some(self.is_stall(LoopCounters { busy, wake_ups }, span.seconds, delay.seconds))
+        Some(self.is_stall(growth, span.seconds, delay.seconds))
+    }
+
+    /// The number of bus pings within `seconds` which shows that the server ran during a `delay`.
+    fn count_pings_of_running_bus(&self, snapshot: &NodeSnapshot, seconds: f64, delay: f64) -> f64 {
+        let nodes = snapshot.cluster_info.as_ref().map_or(0, |info| info.known_nodes) as f64;
+        let highest_rate = self.usual.iter().map(|usual| usual.bus_pings).fold(0.0, f64::max);
+        highest_rate * (seconds - delay).max(0.0) + nodes * BUS_PINGS_AFTER_STALL + delay * MIN_BUS_PING_RATE
+    }
+
+    /// Whether the server has worked so much more than usual within `seconds` that this explains a `delay`.
+    fn has_extra_work(&self, growth: LoopCounters, seconds: f64, delay: f64) -> bool {
+        if self.usual.len() < MIN_USUAL {
+            return false;
+        }
+
+        let usual_busy = self.usual.iter().map(|usual| usual.busy).sum::<f64>() / self.usual.len() as f64;
+        growth.busy - usual_busy * seconds >= delay / 2.0
     }
 
     /// Remembers the growth of the counters in an interval without a delay.
     fn add_usual(&mut self, growth: LoopCounters, seconds: f64) {
         if seconds > 0.0 {
-            self.usual
-                .push_back(LoopCounters { busy: growth.busy / seconds, wake_ups: growth.wake_ups / seconds });
+            self.usual.push_back(LoopCounters {
+                busy: growth.busy / seconds,
+                wake_ups: growth.wake_ups / seconds,
+                bus_pings: growth.bus_pings / seconds,
+            });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
         }
     }
@@ -135,12 +178,6 @@ impl ActivityTracker {
         // A server that always works has no time left to show more work.
         let is_saturated = growth.busy > seconds - delay / 2.0;
         if is_saturated {
-            return true;
-        }
-
-        let usual_busy = self.usual.iter().map(|usual| usual.busy).sum::<f64>() / self.usual.len() as f64;
-        let extra_work = growth.busy - usual_busy * seconds;
-        if extra_work >= delay / 2.0 {
             return true;
         }
 

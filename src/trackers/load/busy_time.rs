@@ -98,12 +98,13 @@ pub(super) enum Counter {
     ExpiryMillis,
     DefragmentationMillis,
     Forks,
+    DelayedFsyncs,
     MainThreadMicros,
 }
 
 impl Counter {
     /// Their fields, in order.
-    const ALL: [&str; 12] = [
+    const ALL: [&str; 13] = [
         "total_commands_processed",
         "total_connections_received",
         "total_reads_processed",
@@ -115,6 +116,7 @@ impl Counter {
         "expire_cycle_cpu_milliseconds",
         "total_active_defrag_time",
         "total_forks",
+        "aof_delayed_fsync",
         MAIN_THREAD_MICROS,
     ];
 }

@@ -188,6 +188,24 @@ pub struct SlowReplies {
     pub since: MonotonicTime,
 }
 
+/// Requests of the exporter to one node, and how many of them have lost a packet.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PacketLoss {
+    pub requests: u64,
+    pub lost: u64,
+}
+
+/// The time for which the network has held up the exporter's requests between two replies of a node.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct LinkDelay {
+    pub at: MonotonicTime,
+    pub seconds: f64,
+    /// Bytes per second that the node has sent and received in that time.
+    pub bytes: f64,
+    /// The same in the times without a delay; `None` if there was no such time.
+    pub calm_bytes: Option<f64>,
+}
+
 /// The load of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLoad {
@@ -199,6 +217,10 @@ pub struct NodeLoad {
     /// Whether the main thread has no time left.
     pub is_saturated: bool,
     pub slow_replies: Option<SlowReplies>,
+    /// `None` unless the path to the node loses many packets.
+    pub packet_loss: Option<PacketLoss>,
+    /// The delays of the last five minutes, oldest first.
+    pub link_delays: Arc<[LinkDelay]>,
     /// Seconds of its fastest recent reply.
     pub usual_response: Option<f64>,
     /// The stalls that this poll has added.

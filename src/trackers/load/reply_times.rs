@@ -155,14 +155,13 @@ impl ReplyTimes {
     /// Adds what has held up a query, and returns whether a late reply to it counts.
     fn add_wait(&mut self, snapshot: &NodeSnapshot, is_busy: bool, surroundings: &Surroundings<'_>) -> bool {
         let wait = snapshot.pings.find_wait(snapshot.queried_at);
-        let is_on_link = wait.is_some_and(|it| {
-            it.scope == Scope::OneConnection || (it.scope == Scope::EachConnection && !is_busy)
-        });
+        let is_lost = snapshot.pings.was_overtaken(snapshot.queried_at);
+        let is_on_link = is_lost || wait.is_some_and(|it| it.scope == Scope::EachConnection && !is_busy);
         self.lost = (self.lost << 1 | u64::from(is_on_link)) % (1 << WINDOW);
         if is_on_link {
             let is_broken =
                 self.lost.count_ones() >= MIN_LOST || self.lost.trailing_ones() >= MIN_SLOW as u32;
-            return is_broken && !surroundings.do_most_lose_packets;
+            return is_broken && !is_lost && !surroundings.do_most_lose_packets;
         }
 
         // The list of stalls has it already, together with those that no poll has met.

@@ -88,7 +88,7 @@ impl Period<'_> {
         let needs_cpu = match cause {
             StallCause::Command(name) => !waits_by_design(name),
             StallCause::Fork | StallCause::Expiry | StallCause::Eviction => true,
-            StallCause::Unknown => false,
+            StallCause::Disk | StallCause::FullSync | StallCause::Unknown => false,
         };
         if !needs_cpu {
             return false;
@@ -200,6 +200,10 @@ impl Period<'_> {
 
     /// The cause of a stall for which servers report no time. It must account for the `needed` seconds.
     fn find_unmeasured_cause(&self, needed: f64) -> StallCause {
+        if self.growth(Counter::DelayedFsyncs) > 0.0 {
+            return StallCause::Disk;
+        }
+
         let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span).unwrap_or_default();
         let calm = self.calm.map(|time| time.busy).unwrap_or_default();
         // A node that always evicts may as well have waited for its disk.

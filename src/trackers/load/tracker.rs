@@ -9,14 +9,18 @@ use serde::{Deserialize, Serialize};
 
 use super::busy_time::{BusyReading, CommandReading};
 use super::facts::{NodeLoad, TimeUse};
+use super::link_delays::LinkDelays;
+use super::packet_loss::LossTracker;
 use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
 use super::slow_log::{Permission, SlowLogTracker};
 use super::stall_causes::{FoundStall, Period};
 use super::stalls::{RecentStalls, find_shortest_stall};
+use super::sync_times::SyncTimes;
 use super::time_use::measure_time_use;
 use super::waits::Waits;
 use crate::counters::{Continuity, Readings, Span, Window};
+use crate::replication::FullSyncs;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -45,6 +49,9 @@ struct ProcessLoad {
     next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
     replies: ReplyTimes,
     waits: Waits,
+    link: LinkDelays,
+    loss: LossTracker,
+    syncs: SyncTimes,
     /// The last time use without a stall in it.
     calm_use: Option<Arc<TimeUse>>,
     slow_log: SlowLogTracker,
@@ -69,6 +76,7 @@ impl LoadTracker {
         &mut self,
         view: &ClusterView,
         clocks: &[Option<ClockOffset>],
+        full_syncs: &[FullSyncs],
         limits: &Limits,
     ) -> Vec<NodeLoad> {
         self.processes.retain(|id, _| view.member(*id).is_some());
@@ -90,10 +98,15 @@ impl LoadTracker {
 
             process.follow_restart(snapshot);
             let usual = Duration::from_secs_f64(process.load.usual_response.unwrap_or(0.0));
-            process.waits.add_query(view, snapshot, *clock, usual, member.owns_slots(), limits);
+            process.add_network(snapshot, usual, limits);
+            process.waits.add_query(view, snapshot, *clock, usual, member, limits);
+            process.syncs.update(view, member, full_syncs);
 
             process.load.forget_old_stalls(view.polled_at, limits);
-            for stall in process.add_counters(member, snapshot, limits) {
+            for mut stall in process.add_counters(member, snapshot, limits) {
+                if stall.cause == StallCause::Unknown && process.syncs.contains_start(&stall) {
+                    stall.cause = StallCause::FullSync;
+                }
                 process.load.count_stall(&stall);
                 process.load.needs_slow_log |=
                     stall.seconds >= limits.node_response_seconds || stall.command().is_some();
@@ -118,7 +131,11 @@ impl LoadTracker {
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
             }
 
-            loads.push(if member.info().is_some() { process.load.clone() } else { NodeLoad::default() });
+            loads.push(if member.info().is_some() {
+                process.load.clone()
+            } else {
+                NodeLoad { packet_loss: process.load.packet_loss, ..NodeLoad::default() }
+            });
             process.load.needs_slow_log = false;
             process.load.new_stalls.clear();
         }
@@ -144,6 +161,7 @@ impl ProcessLoad {
             let old = std::mem::take(self);
             self.load.stall_totals = old.load.stall_totals;
             self.slow_log = old.slow_log;
+            self.syncs = old.syncs;
             self.readings = old.readings;
             self.readings.clear();
         }
@@ -151,6 +169,14 @@ impl ProcessLoad {
         if is_restarted {
             self.slow_log.follow_restart();
         }
+    }
+
+    /// Adds what the network has lost and delayed since the last poll. A round trip takes the `usual` time.
+    fn add_network(&mut self, snapshot: &NodeSnapshot, usual: Duration, limits: &Limits) {
+        self.load.packet_loss = self.loss.add_query(snapshot);
+        self.waits.is_path_lossy = self.loss.is_lossy();
+        self.link.add_query(snapshot, usual, limits);
+        self.load.link_delays = Arc::clone(&self.link.recent);
     }
 
     /// Takes the proven waits as stalls, where no counters can show their cause.

@@ -6,7 +6,7 @@ use super::activity::{ActivityTracker, Delay};
 use super::stalls::{MAX_COUNTED, find_shortest_stall};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
-use rce_cluster::model::cluster_view::{ClusterView, are_all_silent, measure_response};
+use rce_cluster::model::cluster_view::{ClusterView, Member, are_all_silent, measure_response};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
@@ -18,6 +18,15 @@ struct MissedQueries {
     last: MonotonicTime,
     /// Whether no node replied in one of these polls.
     was_blind: bool,
+    /// The queries that got no connection, less the others. The host of a blocked server still accepts connections.
+    unconnected_lead: i64,
+}
+
+impl MissedQueries {
+    /// Whether at least half of the queries have not reached the host.
+    fn was_cut_off(self) -> bool {
+        self.unconnected_lead >= 0
+    }
 }
 
 /// The long waits for one process. They do not overlap, and the oldest is first.
@@ -28,6 +37,8 @@ pub(super) struct Waits {
     /// The waits since the last reply. The counters in the next reply decide about them.
     new: Vec<Wait>,
     silence: Option<MissedQueries>,
+    /// Whether the network loses packets on the way to the node. Its clients may then send fewer requests, too.
+    pub(super) is_path_lossy: bool,
     activity: ActivityTracker,
 }
 
@@ -39,21 +50,21 @@ impl Waits {
         snapshot: &NodeSnapshot,
         clock: Option<ClockOffset>,
         usual: Duration,
-        is_owner: bool,
+        member: &Member,
         limits: &Limits,
     ) {
         self.add_ping_waits(snapshot, usual, limits);
 
         let response = if snapshot.info.is_ok() { measure_response(view, snapshot) } else { None };
         let Some(response) = response else {
-            self.extend_silence(view, snapshot.queried_at);
+            self.extend_silence(view, member, snapshot.queried_at);
             return;
         };
 
         // Most replicas get no PINGs. Their counters need no comparison while they reply in time.
         let max_response = limits.node_response_seconds;
         let is_calm = self.silence.is_none() && self.new.is_empty() && response.as_secs_f64() <= max_response;
-        if is_calm && !is_owner && snapshot.pings.sent == 0 {
+        if is_calm && !member.owns_slots() && snapshot.pings.sent == 0 {
             return;
         }
 
@@ -75,9 +86,15 @@ impl Waits {
     }
 
     /// Notes a query that got no reply.
-    fn extend_silence(&mut self, view: &ClusterView, at: MonotonicTime) {
-        let silence = self.silence.get_or_insert(MissedQueries { first: at, last: at, was_blind: false });
+    fn extend_silence(&mut self, view: &ClusterView, member: &Member, at: MonotonicTime) {
+        let silence = self.silence.get_or_insert(MissedQueries {
+            first: at,
+            last: at,
+            was_blind: false,
+            unconnected_lead: 0,
+        });
         silence.last = at;
+        silence.unconnected_lead += if member.has_connect_failure() { 1 } else { -1 };
         silence.was_blind = silence.was_blind || are_all_silent(view);
     }
 
@@ -94,7 +111,9 @@ impl Waits {
         let silence = self.silence.take();
         let mut seconds: f64 =
             self.new.iter().filter(|wait| wait.scope.has_common_end()).map(Wait::seconds).sum();
-        let may_include_clients = seconds == 0.0 && silence.is_some_and(|silence| silence.was_blind);
+        let was_blind = seconds == 0.0 && silence.is_some_and(|silence| silence.was_blind);
+        let may_include_clients =
+            was_blind || self.is_path_lossy || silence.is_some_and(MissedQueries::was_cut_off);
 
         let start = silence.map_or(snapshot.queried_at, |silence| silence.first);
         let end = snapshot.queried_at.plus(response);

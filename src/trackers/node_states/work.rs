@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::load::NodeLoad;
+use crate::load::{NodeLoad, is_in_full_sync};
 use crate::previous_poll::PreviousPoll;
 use rce_cluster::model::child_process::ChildProcess;
 use rce_cluster::model::cluster_view::{ClusterView, Member, count_acknowledging_replicas};
@@ -75,9 +75,17 @@ impl LastWork {
         let work = match view.replying_node(member.id) {
             Some(node) => self.find_work(view, node, facts),
             None if member.is_busy() => Some(Work::Script),
-            None => return self.before_silence.clone_from(&self.at_last_reply),
+            None => return self.add_silence(view, member),
         };
         self.at_last_reply = work.map(|work| (work, view.polled_at));
+    }
+
+    fn add_silence(&mut self, view: &ClusterView, member: &Member) {
+        // A full sync can begin after the last reply, and block the replica before the next poll.
+        if is_in_full_sync(view, member) {
+            self.at_last_reply = Some((Work::ReceivingSync, view.polled_at));
+        }
+        self.before_silence.clone_from(&self.at_last_reply);
     }
 
     fn find_work(&mut self, view: &ClusterView, node: Node<'_>, facts: &WorkFacts<'_>) -> Option<Work> {

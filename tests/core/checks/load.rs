@@ -3,6 +3,7 @@
 mod balance;
 mod causes;
 mod changes;
+mod network;
 mod repeated_stalls;
 mod replies;
 mod saturation;

@@ -28,6 +28,12 @@ pub enum StallCause {
     /// The eviction of keys.
     #[serde(skip)]
     Eviction,
+    /// A write to the AOF while the disk was still busy.
+    #[serde(skip)]
+    Disk,
+    /// A full sync, in which a replica frees its old keys.
+    #[serde(skip)]
+    FullSync,
     /// The server was blocked, and does not show by what.
     Unknown,
 }
@@ -40,12 +46,14 @@ impl StallCause {
             Self::Fork => "A fork for a snapshot".to_owned(),
             Self::Expiry => "Removing expired keys".to_owned(),
             Self::Eviction => "Evicting keys".to_owned(),
+            Self::Disk => "A slow disk for the AOF".to_owned(),
+            Self::FullSync => "A full sync".to_owned(),
             Self::Unknown => "An unknown cause".to_owned(),
         }
     }
 }
 
-/// A stall in a state file. Version 0.7.0 discards a file with a cause that it lacks, so eviction has a field of its own.
+/// A stall in a state file. Version 0.7.0 discards a file with a cause that it lacks, so each newer cause has a field of its own.
 #[derive(Serialize, Deserialize)]
 struct StoredStall {
     node: NodeId,
@@ -57,22 +65,35 @@ struct StoredStall {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_eviction: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_disk: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_full_sync: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     lacked_cpu: bool,
 }
 
 impl From<Stall> for StoredStall {
     fn from(Stall { node, label, cause, seconds, after, before, lacked_cpu }: Stall) -> Self {
         let is_eviction = cause == StallCause::Eviction;
-        let cause = if is_eviction { StallCause::Unknown } else { cause };
-        Self { node, label, cause, seconds, after, before, lacked_cpu, is_eviction }
+        let is_disk = cause == StallCause::Disk;
+        let is_full_sync = cause == StallCause::FullSync;
+        let cause = if is_eviction || is_disk || is_full_sync { StallCause::Unknown } else { cause };
+        Self { node, label, cause, seconds, after, before, lacked_cpu, is_eviction, is_disk, is_full_sync }
     }
 }
 
 impl From<StoredStall> for Stall {
-    fn from(
-        StoredStall { node, label, cause, seconds, after, before, lacked_cpu, is_eviction }: StoredStall,
-    ) -> Self {
-        let cause = if is_eviction { StallCause::Eviction } else { cause };
+    fn from(stored: StoredStall) -> Self {
+        let StoredStall { node, label, seconds, after, before, lacked_cpu, .. } = stored;
+        let cause = if stored.is_eviction {
+            StallCause::Eviction
+        } else if stored.is_disk {
+            StallCause::Disk
+        } else if stored.is_full_sync {
+            StallCause::FullSync
+        } else {
+            stored.cause
+        };
         Self { node, label, cause, seconds, after, before, lacked_cpu }
     }
 }

@@ -10,11 +10,19 @@ pub const SHORTEST_STALL: f64 = 0.25;
 pub struct Pings {
     /// Their number since the first connection.
     pub sent: u64,
+    /// The PINGs and queries since the previous poll that have waited for TCP to repeat a packet, while another connection was served.
+    pub lost: u64,
     /// The waits for late replies that have ended since the previous poll, oldest first. Those for the reply of a poll are included.
     pub waits: Vec<Wait>,
 }
 
 impl Pings {
+    /// Whether the node has served another connection while a query waited that was sent at this time, and has not stalled after that.
+    pub fn was_overtaken(&self, queried_at: MonotonicTime) -> bool {
+        self.find_wait(queried_at).is_some_and(|wait| !wait.scope.has_common_end())
+            && self.waits.iter().any(|wait| wait.end >= queried_at && wait.scope == Scope::OneConnection)
+    }
+
     /// The wait that has held up a query which was sent at this time.
     pub fn find_wait(&self, queried_at: MonotonicTime) -> Option<&Wait> {
         self.waits.last().filter(|wait| wait.end >= queried_at)

@@ -6,6 +6,7 @@
 //! `slots_flapping`, so that one series sends one page.
 //!
 //! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be.
+//! Heavy loss of packets is left to `node_unreachable`, unless the node's own traffic fills its link.
 //!
 //! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
 //! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal, unless replies are slow.
@@ -17,14 +18,16 @@ use super::repeated_stalls::find_repeated_stalls;
 use super::shard_overloaded;
 use super::slow_reply_sentence::describe_reply_times;
 use crate::checks::failover::replicas_for_handover;
+use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::memory::is_loading_or_forking;
+use crate::checks::node_states::{FullLink, find_full_link, find_packet_loss};
 use crate::checks::prelude::*;
 use crate::checks::slots::pages_for_stalls;
 use rce_cluster::model::cluster_view::measure_response;
 use rce_cluster::model::event_log::stall::{Stall, StallCause};
-use rce_cluster::model::formats::format_busy;
-use rce_cluster::model::node_snapshot::pings::Scope;
+use rce_cluster::model::formats::{format_busy, format_byte_rate, format_short_time};
 use rce_trackers::load::{NodeLoad, SlowReplies, TimeUse};
+use rce_trackers::requests::serves_clients;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_slow",
@@ -67,8 +70,18 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
         return false;
     }
 
-    let wait = node.snapshot.pings.find_wait(node.snapshot.queried_at);
-    wait.is_none_or(|wait| wait.scope != Scope::OneConnection)
+    !node.snapshot.pings.was_overtaken(node.snapshot.queried_at) && !is_behind_lossy_path(context, node)
+}
+
+/// Whether the times of the replies show the network, and not the node. Nodes without PINGs get too few requests to show a loss
+/// soon, so the path to most primaries stands for theirs.
+fn is_behind_lossy_path(context: &Context<'_>, node: Node<'_>) -> bool {
+    if find_load(context, node).is_some_and(is_thread_the_cause) {
+        return false;
+    }
+
+    let lossy = context.history.loads.iter().filter(|load| load.packet_loss.is_some()).count();
+    find_packet_loss(context, node.member).is_some() || 2 * lossy > context.view.owners().count()
 }
 
 /// Returns the slow replies of a node that this check reports. In an overloaded shard, they are left to `shard_overloaded` until
@@ -76,6 +89,10 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
 fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplies> {
     let load = find_load(context, node)?;
     let slow = load.slow_replies?;
+    if is_behind_lossy_path(context, node) {
+        return None;
+    }
+
     let is_new =
         context.view.polled_at.duration_since(slow.since) < context.find_hold(&shard_overloaded::CHECK);
     let will_page =
@@ -97,7 +114,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
 
     let slow_replies = find_slow_replies(context, node);
     let repeated = find_repeated_stalls(context, node);
-    if !is_late(context, node) && slow_replies.is_none() && repeated.is_none() {
+    let has_clients =
+        context.history.requests.get(node.index).is_some_and(|it| serves_clients(node.member, it));
+    let stalled = repeated.as_ref().map_or(0.0, |stalls| stalls.seconds);
+    let full_link = find_full_link(context, node.index).filter(|link| has_clients && link.seconds > stalled);
+    if !is_late(context, node) && slow_replies.is_none() && repeated.is_none() && full_link.is_none() {
         let has_waited = node.amount(DELAYED_FSYNCS) > 0;
         if has_waited && context.rate_since_last_reply(node, DELAYED_FSYNCS).is_none() {
             return Unknown(format!("{node} has waited for its disk, and it is not known when"));
@@ -109,8 +130,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     let limit = context.limits.node_response_seconds;
     let replying = context.replying_nodes().count();
     let are_most_slow = slow > 1 && 2 * slow > replying;
-    let finding = match repeated {
-        Some(stalls) => {
+    let finding = match (full_link, repeated) {
+        (Some(link), _) => describe_full_link(node, &link),
+        (None, Some(stalls)) => {
             let finding = stalls
                 .to_finding(node)
                 .with_evidence("stalls", Count(stalls.count as u64))
@@ -118,7 +140,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
             let finding = Finding { first_event_at: Some(stalls.first_at), ..finding };
             with_stall_cause(context, finding, node.member, stalls.main[0])
         }
-        None => explain_replies(context, node, took, are_most_slow),
+        (None, None) => explain_replies(context, node, took, are_most_slow),
     };
 
     let finding = finding
@@ -224,10 +246,31 @@ fn describe_slow_node(
     Finding::new(Subject::node(node.member), headline).with_details(reason).with_magnitude(slow.seconds)
 }
 
+fn describe_full_link(node: Node<'_>, link: &FullLink) -> Finding {
+    let waited = format_short_time(link.seconds);
+    let peak = format_byte_rate(link.peak.bytes);
+    let calm = format_byte_rate(link.peak.calm_bytes.unwrap_or(0.0));
+
+    let headline = format!("Replies of {node} waited in the network for {waited} within 5 min.");
+    let details = format!(
+        "Its link is probably full: it transferred up to {peak} in those times, and {calm} otherwise."
+    );
+    Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
+        .with_magnitude(link.peak.seconds)
+        .in_situation("link_is_full")
+}
+
 fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
     let delayed = context.rate_since_last_reply(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
     let do_clients_wait = is_late(context, node) || find_slow_replies(context, node).is_some();
     if !do_clients_wait && is_loading_or_forking(node) {
+        return None;
+    }
+
+    // The page for the stalls names the disk itself.
+    let stall = find_stall_since(context, node.member.id, context.view.polled_at.minus(RECENT_STALL));
+    if stall.is_some_and(|stall| stall.cause == StallCause::Disk) && pages_for_stalls(context, node.member) {
         return None;
     }
 

@@ -10,7 +10,7 @@ use crate::checks::node_states::with_steps_for_stall;
 use crate::checks::prelude::*;
 use crate::checks::slots::has_ended_page_for_stall;
 use rce_cluster::commands::CommandId;
-use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::time::MonotonicTime;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -50,6 +50,9 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     } else {
         format!("Stall at {when}: {}.", stall.describe())
     };
+    if stall.cause == StallCause::FullSync {
+        details.push_str("It was probably freeing its old keys.");
+    }
 
     let recent = context.limits.stall_recent_seconds;
     let load = context.replying_node(stall.node).and_then(|node| find_load(context, node));

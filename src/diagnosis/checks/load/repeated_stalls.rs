@@ -1,6 +1,7 @@
 //! Whether a node that serves clients stalls again and again, and why.
 
 use super::load_causes::find_load;
+use crate::checks::node_states::has_series_ended;
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::stall::{LACK_OF_CPU, Stall, StallCause};
 use rce_cluster::model::formats::format_short_time;
@@ -11,8 +12,6 @@ use rce_trackers::statistics::lower_median;
 
 /// Number of stalls within [`STALL_WINDOW`] that are no hiccups.
 const MIN_STALLS: usize = 5;
-/// Seconds without a stall after which they have ended, at the earliest. It is less than the hold of `node_slow`.
-const MIN_QUIET: f64 = 40.0;
 
 /// The stalls of a node in the five minutes up to its last one.
 pub(super) struct RepeatedStalls<'a> {
@@ -36,8 +35,7 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     let last = stalls.last()?.before;
     stalls.retain(|stall| last.seconds_since(stall.before) <= STALL_WINDOW);
 
-    let pauses = stalls.windows(2).map(|pair| pair[1].before.seconds_since(pair[0].before));
-    let has_ended = context.view.polled_at.seconds_since(last) > MIN_QUIET.max(2.0 * find_long_pause(pauses));
+    let has_ended = has_series_ended(context, &stalls.iter().map(|stall| stall.before).collect_vec());
     let count = stalls.len();
     let seconds = sum_seconds(&stalls);
     if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
@@ -48,11 +46,6 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     let by_cause = group_by(stalls, |stall| (&stall.cause, stall.lacked_cpu)).into_values();
     let main = by_cause.max_by(|one, other| sum_seconds(one).total_cmp(&sum_seconds(other)))?;
     Some(RepeatedStalls { count, seconds, first_at, main })
-}
-
-/// The second longest pause between stalls. The longest may lie between a hiccup and a single burst.
-fn find_long_pause(pauses: impl Iterator<Item = f64>) -> f64 {
-    pauses.sorted_by(f64::total_cmp).nth_back(1).unwrap_or(0.0)
 }
 
 fn sum_seconds(stalls: &[&Stall]) -> f64 {

@@ -13,6 +13,8 @@ pub(in crate::checks) fn with_steps_for_stall(mut finding: Finding, node: &Membe
         StallCause::Fork => "fork_blocked",
         StallCause::Expiry => "expiry_blocked",
         StallCause::Eviction => "eviction_blocked",
+        StallCause::Disk => "disk_is_slow",
+        StallCause::FullSync => "full_sync_blocked",
         StallCause::Unknown => "host_blocked",
     };
 

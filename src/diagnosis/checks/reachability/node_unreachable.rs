@@ -1,13 +1,14 @@
 //! A node does not reply to this exporter, although no majority flags it as FAIL. If no peer flags it, the fault is between
 //! exporter and node: the network, the client port or the credentials. If some peers flag it, the finding contains their
 //! number. A node that replies, but not at the address that it announces, is reported, too. So is a node that replies on
-//! the old connection and has failed two probes with a new one.
+//! the old connection and has failed two probes with a new one, and a node whose path loses many packets.
 //!
 //! Other checks report failed nodes (`node_failed`), entries of removed nodes (`ghost_nodes`) and nodes that refuse
 //! commands or reply only to a single PING (`view_incomplete`). A node that is loading does reply. A node that died is flagged as
 //! PFAIL after its node timeout and as FAIL soon after, within the hold.
 
 use super::flagged_by::find_flagging_peers;
+use super::lossy_path::find_lossy_path;
 use crate::checks::addresses::{InternalAddresses, find_wrong_address};
 use crate::checks::connections::{ConnectFailure, find_failed_probes, is_at_connection_limit};
 use crate::checks::impact::measure_impact;
@@ -22,6 +23,9 @@ const CREDENTIALS_OUTDATED: &str = "credentials_outdated";
 
 /// The situation in which a node does not reply to the exporter in time.
 pub(in crate::checks) const NO_REPLY: &str = "no_reply";
+
+/// The situation in which a node replies only on the old connection.
+const NO_NEW_CONNECTION: &str = "no_new_connection";
 
 pub static CHECK: Check = check! {
     code: "node_unreachable",
@@ -50,7 +54,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = Vec::from_iter(logins);
     let mut hidden = Vec::new();
     for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
-        let Some(finding) = evaluate_member(context, member) else { continue };
+        let Some(finding) = evaluate_path(context, member) else { continue };
         let is_alive = member.flagged_by == 0 && finding.situation == situation::NO_CONNECTION;
         if internal.is_some() && is_alive && member.has_connect_failure() {
             hidden.push(member);
@@ -76,6 +80,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         findings.insert(0, internal.describe(finding));
     }
     CheckState::from_findings(findings)
+}
+
+/// Heavy loss also makes single polls and probes fail. They are one problem with it.
+fn evaluate_path(context: &Context<'_>, member: &Member) -> Option<Finding> {
+    match evaluate_member(context, member) {
+        Some(finding)
+            if ![NO_REPLY, situation::NO_CONNECTION, NO_NEW_CONNECTION].contains(&finding.situation) =>
+        {
+            Some(finding)
+        }
+        finding => find_lossy_path(context, member).or(finding),
+    }
 }
 
 fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
@@ -138,7 +154,7 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let situation = if is_at_connection_limit(context, member) {
         "connections_rejected"
     } else {
-        find_situation(error).unwrap_or("no_new_connection")
+        find_situation(error).unwrap_or(NO_NEW_CONNECTION)
     };
     // The advice is for the first attempt to reach a seed, and this address has worked.
     let cause = if situation == situation::LOGIN_REJECTED { Some(cause) } else { None };

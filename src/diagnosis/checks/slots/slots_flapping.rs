@@ -12,7 +12,7 @@ use crate::checks::POLL_JITTER;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::node_states::{Restarts, list_restarts, with_steps_for_stall};
 use crate::checks::prelude::*;
-use rce_cluster::model::event_log::stall::StallCause;
+use rce_cluster::model::event_log::stall::{CLIENT_PAUSE, Stall, StallCause};
 use rce_cluster::model::gap_reason::GapReason;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::slots::Gap;
@@ -164,7 +164,8 @@ fn add_reason(
         return Some(Finding { evidence: finding.evidence, magnitude: finding.magnitude, ..handovers });
     }
 
-    let stall = find_stall_since(context, node.id, gaps.first()?.began_at);
+    let stall = find_main_stall(context, node, gaps.first()?.began_at)
+        .filter(|stall| last.reason == GapReason::SlowOwner || stall.cause != StallCause::Unknown);
     if let Some(stall) = stall {
         finding.summary += &format!(" {}.", stall.describe());
     }
@@ -172,12 +173,28 @@ fn add_reason(
         last.reason == GapReason::SlowOwner && stall.is_none_or(|it| it.cause == StallCause::Unknown);
     let finding = finding.in_situation(situation).with_nodes(role::NODE, [node]);
 
-    // The steps for a blocked owner look for a slow command first.
     if let Some(stall) = stall
         && last.reason == GapReason::SlowOwner
-        && (stall.lacked_cpu || !matches!(stall.cause, StallCause::Command(_) | StallCause::Unknown))
+        && !is_slow_command(stall)
     {
         return Some(with_steps_for_stall(finding, node, stall));
     }
     Some(finding)
+}
+
+/// The stall that stands for a series: the longest with a known cause, or else the last that the node's commands do not explain.
+fn find_main_stall<'a>(context: &Context<'a>, node: &Member, since: MonotonicTime) -> Option<&'a Stall> {
+    if let Some(stall) = find_stall_since(context, node.id, since) {
+        return Some(stall);
+    }
+    if context.view.snapshots().all(|snapshot| snapshot.command_counts.is_none()) {
+        return None;
+    }
+
+    context.history.stalls.iter().rfind(|stall| stall.node == node.id && stall.before >= since)
+}
+
+/// Whether the steps for a blocked owner fit a stall. They look for a slow command first.
+fn is_slow_command(stall: &Stall) -> bool {
+    !stall.lacked_cpu && matches!(&stall.cause, StallCause::Command(name) if **name != *CLIENT_PAUSE)
 }

@@ -188,6 +188,8 @@ fn stall_to_json(stall: &Stall) -> Json {
         StallCause::Fork => "fork",
         StallCause::Expiry => "expiry",
         StallCause::Eviction => "eviction",
+        StallCause::Disk => "disk",
+        StallCause::FullSync => "full_sync",
         StallCause::Unknown => "unknown",
     };
     let node = &*stall.label;

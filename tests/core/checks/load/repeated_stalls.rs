@@ -11,6 +11,7 @@ use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
+use crate::common::simulated_cluster::Link;
 
 const FREEZE: [Work; 1] = [Ping(700, Node)];
 
@@ -235,5 +236,41 @@ fn rare_short_stalls_are_no_finding_even_if_polls_meet_all_of_them() {
     for _ in 0..6 {
         workload.poll(&USUAL, 5);
         assert_eq!(firing(&workload.poll(&with(&USUAL, &[Ping(300, Node), Queued(280)]), 1)), [""; 0]);
+    }
+}
+
+#[test]
+fn page_of_a_series_has_the_steps_for_its_cause() {
+    let usual = with(&USUAL, &[Counter("aof_delayed_fsync", 0.0)]);
+    for (work, situation) in [
+        (Counter("aof_delayed_fsync", 0.2), "disk_is_slow"),
+        (Calls("client|pause", 0.2, 0.0), "clients_were_paused"),
+        (Waits(0.5), "host_blocked"),
+    ] {
+        let mut workload = Workload::new();
+        let checked = repeat(&mut workload, &usual, &[Ping(2500, Node), work], 3);
+        assert_eq!(describe(&checked, "slots_flapping").0, situation);
+        assert!(checked.findings("node_slow").is_empty());
+
+        workload.timeline.restart(10);
+        assert_eq!(describe(&workload.poll(&usual, 2), "slots_flapping").0, situation);
+    }
+}
+
+#[test]
+fn full_sync_is_the_cause_only_of_a_stall_that_began_in_it() {
+    for (offset, situation) in [(0, "full_sync_blocked"), (900, "host_blocked")] {
+        let mut workload = Workload::new();
+        let healthy = workload.cluster.clone();
+        let line = format!("ip=10.0.0.4,port=6379,state=online,offset={offset},lag=9");
+        workload.nodes = vec!["r1"];
+        workload.cluster = healthy.clone().hang("r1").info("m1", "slave0", &line);
+        let silent = workload.poll(&[], 3);
+        assert_eq!(describe(&silent, "node_unreachable").1.contains("replaces its keys"), offset == 0);
+
+        workload.cluster = healthy.link("r1", Link::Syncing);
+        workload.poll(&[Ping(15_000, Node)], 1);
+        workload.timeline.restart(10);
+        assert_eq!(describe(&workload.poll(&USUAL, 2), "node_stalled").0, situation);
     }
 }

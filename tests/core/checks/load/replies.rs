@@ -1,8 +1,6 @@
 //! Replies that are slow, but take less than a second.
 
-use rce_cluster::model::node_snapshot::pings::Scope::OneConnection;
-
-use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Ping, Queued, Waits};
+use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, change, describe, firing};
 use crate::common::scenario::{CheckedPoll, commands};
@@ -91,21 +89,6 @@ fn all_nodes_are_slow_only_if_they_are_busy() {
     };
     assert_eq!([poll(&[Delayed(300)]), poll(&[Queued(300)])], [[""; 0]; 2]);
     assert_eq!(poll(&[Queued(300), Waits(0.6)]), ["node_slow"]);
-}
-
-#[test]
-fn lost_packets_make_a_node_slow_only_if_it_alone_loses_very_many() {
-    for (nodes, every, expected) in
-        [(&ALL[..1], 5, vec![]), (&ALL, 2, vec![]), (&ALL[..1], 2, vec!["node_slow"])]
-    {
-        let (mut workload, mut found) = (Workload::new(), Vec::new());
-        workload.nodes = nodes.to_vec();
-        for _ in 0..40 / every {
-            workload.poll(&USUAL, every - 1);
-            found = firing(&workload.poll(&with(&USUAL, &[Queued(1300), Ping(70, OneConnection)]), 1));
-        }
-        assert_eq!(found, expected, "{nodes:?} {every}");
-    }
 }
 
 #[test]

@@ -28,6 +28,8 @@ pub(in crate::checks) enum Work {
     Delayed(u64),
     /// A PING waits for so many milliseconds longer than usual, until just after the query was sent.
     Ping(u64, Scope),
+    /// So many of the 20 requests of the exporter since the last poll lose a packet.
+    Lost(u64),
 }
 
 /// Three shards whose nodes count their work.
@@ -109,17 +111,21 @@ impl Workload {
             }
             Work::Waits(share) => add("eventloop_duration_sum", "", share * 1e6),
             Work::Counter(field, rate) => add(field, "", rate),
-            Work::Queued(_) | Work::Delayed(_) | Work::Ping(..) => {}
+            Work::Lost(_) | Work::Queued(_) | Work::Delayed(_) | Work::Ping(..) => {}
         }
     }
 }
 
 fn add_waits(node: &mut NodeSnapshot, work: &[Work]) {
     for part in work {
+        if let Work::Lost(lost) = *part {
+            node.pings.sent = node.queried_at.0 / 5_000_000 * 19;
+            node.pings.lost = lost;
+        }
         let Work::Ping(millis, scope) = *part else { continue };
         let end = node.queried_at.plus(Duration::from_millis(1));
         let [start, replied_at] = [millis + 1, millis + 230].map(|it| end.minus(Duration::from_millis(it)));
-        node.pings.sent = 1;
+        node.pings.sent = node.pings.sent.max(1);
         node.pings.waits.push(Wait { replied_at, start, end, scope });
     }
 }

@@ -1,0 +1,60 @@
+//! Whether the network between the exporter and a node loses many packets.
+//!
+//! A loss of 5 % in both directions holds up a tenth of the requests, and a loss of 20 % in one direction a fifth. The limit lies
+//! between the two. The losses above it add up, so a higher loss shows sooner: a fifth after 260 requests, and half after 42.
+
+use super::facts::PacketLoss;
+use crate::counters::count_growth;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+
+/// Share of the requests that may lose a packet.
+const TOLERATED_SHARE: f64 = 1.0 / 7.0;
+/// Losses above that share from which the loss is heavy. It stays so until none is left.
+const HEAVY_EXCESS: f64 = 15.0;
+/// The most losses above that share that are remembered.
+const MAX_EXCESS: f64 = 30.0;
+/// Number of losses that are no single mishap.
+const MIN_LOST: u64 = 3;
+/// Requests in a row without a loss after which the loss has ended.
+const CLEAN_REQUESTS: u64 = 60;
+/// The most polls in a row without a reply that a heavy loss explains.
+const MAX_MISSED_POLLS: u64 = 3;
+
+/// The requests to one node since they began to lose more packets than is tolerated.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LossTracker {
+    /// The number of PINGs up to the last poll.
+    sent_pings: u64,
+    counts: PacketLoss,
+    /// The losses above [`TOLERATED_SHARE`].
+    excess: f64,
+    is_heavy: bool,
+    clean_requests: u64,
+    missed_polls: u64,
+}
+
+impl LossTracker {
+    /// Adds a query and the PINGs before it. Returns the loss if it is heavy.
+    pub(super) fn add_query(&mut self, snapshot: &NodeSnapshot) -> Option<PacketLoss> {
+        let lost = snapshot.pings.lost;
+        let requests = (count_growth(snapshot.pings.sent, self.sent_pings) + 1).max(lost);
+        self.sent_pings = snapshot.pings.sent;
+        self.counts.requests += requests;
+        self.counts.lost += lost;
+
+        self.excess = (self.excess + lost as f64 - requests as f64 * TOLERATED_SHARE).min(MAX_EXCESS);
+        self.clean_requests = if lost == 0 { self.clean_requests + requests } else { 0 };
+        self.missed_polls = if snapshot.info.is_ok() { 0 } else { self.missed_polls + 1 };
+        if self.excess <= 0.0 || self.clean_requests >= CLEAN_REQUESTS {
+            *self = Self { sent_pings: self.sent_pings, ..Self::default() };
+        }
+
+        self.is_heavy |= self.excess >= HEAVY_EXCESS;
+        (self.is_heavy && self.missed_polls <= MAX_MISSED_POLLS).then_some(self.counts)
+    }
+
+    /// Whether the loss is above the limit now, also if that may still be chance.
+    pub(super) fn is_lossy(&self) -> bool {
+        self.counts.lost >= MIN_LOST
+    }
+}

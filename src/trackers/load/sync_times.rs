@@ -1,0 +1,51 @@
+//! When a replica was in a full sync. A stall that begins in that time has the sync as its cause.
+//!
+//! A stall that began earlier has not: a replica that was frozen for long needs a full sync afterwards.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use crate::replication::FullSyncs;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::event_log::stall::Stall;
+use rce_cluster::model::time::MonotonicTime;
+
+/// Whether a replica receives a full sync. For a silent replica, its primary shows that: the replica has acknowledged nothing yet.
+pub(crate) fn is_in_full_sync(view: &ClusterView, member: &Member) -> bool {
+    match member.snapshot_with_info() {
+        Some(snapshot) => snapshot.text("master_sync_in_progress") == Some("1"),
+        None => view.connection_at_primary(member).is_some_and(|line| line.acked_offset == 0),
+    }
+}
+
+/// The last full sync of one node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SyncTimes {
+    polled_at: MonotonicTime,
+    was_syncing: bool,
+    /// From the last poll before the sync to the first poll after it.
+    last_sync: Range<MonotonicTime>,
+}
+
+impl SyncTimes {
+    /// Adds a poll. Only the `full_syncs` that primaries have counted show a sync between two polls.
+    pub(super) fn update(&mut self, view: &ClusterView, member: &Member, full_syncs: &[FullSyncs]) {
+        let mut new = full_syncs.iter().rev().take_while(|sync| sync.seen_at == view.polled_at);
+        let is_counted = new.any(|sync| sync.count > 0 && sync.shard == member.shard);
+        let is_syncing = !member.is_primary() && (is_counted || is_in_full_sync(view, member));
+
+        if is_syncing && !self.was_syncing {
+            self.last_sync.start = self.polled_at;
+        }
+        if is_syncing || self.was_syncing {
+            self.last_sync.end = view.polled_at;
+        }
+        self.was_syncing = is_syncing;
+        self.polled_at = view.polled_at;
+    }
+
+    pub(super) fn contains_start(&self, stall: &Stall) -> bool {
+        let length = Duration::try_from_secs_f64(stall.seconds).unwrap_or_default();
+        self.last_sync.contains(&stall.before.minus(length))
+    }
+}
