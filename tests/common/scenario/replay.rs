@@ -174,6 +174,10 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     if finding.evidence.iter().any(|(name, _)| *name == "busy") {
         return false;
     }
+    // Only hundreds of requests tell heavy loss from light loss.
+    if finding.situation == "packets_are_lost" {
+        return false;
+    }
     // A slow reply shows a clock too roughly, and the exporter with the history knows it from a fast one.
     let is_slow = |member: &Member| member.snapshot.as_ref().is_some_and(|it| it.duration.as_secs() > 0);
     if code == "clock_skew" && full.view.members.iter().any(is_slow) {

@@ -18,9 +18,11 @@ fn count_stalls(
     rate: f64,
     bus_pings: u64,
 ) -> u64 {
-    let usual = with(&USUAL, &[Counter(counter, 50.0)]);
+    let usual = with(&USUAL, &[Counter(counter, 30.0)]);
     let mut workload = Workload::unobserved();
     let healthy = workload.cluster.clone().info("m1", "configured_hz", "10");
+    // Like Redis 7.0, the node counts no cycles, unless they are the `counter`.
+    let healthy = healthy.info("m1", "eventloop_cycles", "?");
     let with_pings = |count: u64| {
         healthy.clone().cluster_info("m1", "cluster_stats_messages_ping_sent", &count.to_string())
     };
