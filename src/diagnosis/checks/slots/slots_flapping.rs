@@ -164,9 +164,10 @@ fn add_reason(
         return Some(Finding { evidence: finding.evidence, magnitude: finding.magnitude, ..handovers });
     }
 
-    let stall = find_main_stall(context, node, gaps.first()?.began_at)
-        .filter(|stall| last.reason == GapReason::SlowOwner || stall.cause != StallCause::Unknown);
-    if let Some(stall) = stall {
+    let stall = find_main_stall(context, node, gaps.first()?.began_at);
+    if let Some(stall) = stall
+        && stall.cause != StallCause::Unknown
+    {
         finding.summary += &format!(" {}.", stall.describe());
     }
     finding.lacks_cause =
