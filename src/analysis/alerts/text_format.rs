@@ -192,7 +192,7 @@ fn hide_step_marks(text: &str) -> String {
     let mut hidden = String::with_capacity(text.len());
     for (index, character) in text.char_indices() {
         let (before, rest) = text.split_at(index);
-        let is_mark = character == ':' && is_step_mark(before, &rest[1..]);
+        let is_mark = rest.strip_prefix(':').is_some_and(|after| is_step_mark(before, after));
         hidden.push(if is_mark { char::REPLACEMENT_CHARACTER } else { character });
     }
     hidden
