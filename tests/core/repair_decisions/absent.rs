@@ -7,7 +7,7 @@ use redis_cluster_exporter::operations::topology::assign::{self, Census, Request
 use redis_cluster_exporter::operations::topology::close_slots::decide_move;
 
 use super::poll;
-use crate::common::simulated_cluster::Cluster;
+use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
 
 fn keeps_hold(cluster: &Cluster, named: &str, holder: &str) -> bool {
@@ -27,6 +27,19 @@ fn former_primary_that_the_call_omits_keeps_a_hold_without_a_returned_node() {
     let cluster = Cluster::healthy(3, 1).kill("m1").promote("r1");
     assert!(keeps_hold(&cluster, "r2", "r1"));
     assert!(!keeps_hold(&cluster, "r2", "m2"));
+}
+
+#[test]
+fn former_primary_needs_no_hold_of_a_shard_that_has_kept_its_history() {
+    let is_awaited = |cluster: &Cluster, holder| {
+        let named = [cluster.id("m1"), cluster.id("r2")];
+        !list_awaited_nodes(&poll(cluster), &named, &Target::Tcp(cluster.address(holder))).is_empty()
+    };
+    let cluster = Cluster::healthy(3, 1).kill("m1").promote("r1");
+
+    assert!(is_awaited(&cluster, "r1"));
+    assert!(!is_awaited(&cluster, "m2"));
+    assert!(is_awaited(&cluster.link("r2", Link::Down { seconds: 60 }), "m2"));
 }
 
 #[test]

@@ -25,7 +25,7 @@ pub fn list_awaited_nodes<'a>(view: &'a ClusterView, named: &[NodeId], holder: &
     let mut awaited = Vec::new();
     for node in &view.members {
         let is_expected = named.contains(&node.id) || (!has_its_node && is_former_primary(view, node));
-        if is_expected && !has_returned(view, node) && may_copy(view, node, holder) {
+        if is_expected && !has_returned(view, node) && may_copy(view, named, node, holder) {
             awaited.push(node);
         }
     }
@@ -38,12 +38,23 @@ fn is_former_primary(view: &ClusterView, node: &Member) -> bool {
 }
 
 /// Whether a node may copy a server when it returns. That is ruled out only if both are known to be in different shards.
-fn may_copy(view: &ClusterView, node: &Member, holder: &Target) -> bool {
+fn may_copy(view: &ClusterView, named: &[NodeId], node: &Member, holder: &Target) -> bool {
     let Some(holder) = view.members.iter().find(|it| it.is_up() && it.replies_at() == Some(holder)) else {
         return true;
     };
 
     let root = find_root(view, node).unwrap_or(node);
+    if root.shard == holder.shard || !root.slots.is_disjoint(&holder.slots) {
+        return true;
+    }
+
     let is_shard_known = view.owners().any(|owner| owner.shard == root.shard);
-    !is_shard_known || root.shard == holder.shard || !root.slots.is_disjoint(&holder.slots)
+    !is_shard_known && !was_primary_throughout(view, named, holder)
+}
+
+/// Whether a holder cannot have replaced an absent primary. It reports no promotion, and a returned replica continues its history:
+/// under a hold, only a partial resync brings a link up.
+fn was_primary_throughout(view: &ClusterView, named: &[NodeId], holder: &Member) -> bool {
+    let mut returned = view.followers(holder.id).filter(|replica| named.contains(&replica.id));
+    !holder.was_promoted() && returned.any(Member::is_link_up)
 }
