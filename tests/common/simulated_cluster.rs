@@ -245,7 +245,9 @@ impl Cluster {
     /// Changes a node's row in the node tables of all nodes, also where a single one was changed before.
     pub(crate) fn everywhere(mut self, name: &str, change: impl Fn(&mut Row)) -> Self {
         change(self.row(name));
-        self.told.values_mut().filter_map(|told| told.get_mut(name)).for_each(change);
+        for row in self.told.values_mut().filter_map(|told| told.get_mut(name)) {
+            change(row);
+        }
         self
     }
 
@@ -300,12 +302,18 @@ impl Cluster {
                 ["save", "cluster-announce-ip", "maxmemory-policy", "client-output-buffer-limit", "timeout"]
             {
                 let value = node.settings.get_mut(name).filter(|value| !value.is_empty());
-                value.into_iter().for_each(|value| value.insert_str(0, text));
+                if let Some(value) = value {
+                    value.insert_str(0, text);
+                }
             }
         }
         for row in self.rows.values_mut().chain(self.told.values_mut().flat_map(|told| told.values_mut())) {
-            row.address.iter_mut().for_each(rename);
-            row.hostname.iter_mut().for_each(|name| name.insert_str(0, text));
+            if let Some(address) = &mut row.address {
+                rename(address);
+            }
+            if let Some(name) = &mut row.hostname {
+                name.insert_str(0, text);
+            }
         }
         self
     }
@@ -321,7 +329,9 @@ impl Cluster {
             moved(&mut node.address);
         }
         let told = self.told.values_mut().flat_map(|told| told.values_mut());
-        self.rows.values_mut().chain(told).filter_map(|row| row.address.as_mut()).for_each(moved);
+        for address in self.rows.values_mut().chain(told).filter_map(|row| row.address.as_mut()) {
+            moved(address);
+        }
         self
     }
 }

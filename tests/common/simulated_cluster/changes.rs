@@ -275,7 +275,11 @@ impl Cluster {
     /// restart.
     pub(crate) fn migration_log(self, name: &str, state: Option<&str>) -> Self {
         self.with(name, |node| match state {
-            Some(state) => node.migrations.iter_mut().for_each(|entry| state.clone_into(&mut entry.state)),
+            Some(state) => {
+                for entry in &mut node.migrations {
+                    state.clone_into(&mut entry.state);
+                }
+            }
             None => node.migrations.clear(),
         })
     }
