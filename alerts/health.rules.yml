@@ -313,7 +313,8 @@ groups:
       # - A primary restarted without its data, before a replica took over.
       # - An empty replica was promoted.
       # - Slots were assigned to another shard without their keys.
-      # It also fires when a former primary has deleted writes that its successor never received. For FLUSHALL, see keys_flushed.
+      # It also fires when a former primary has deleted writes that its successor never received, or when a primary restarts from an
+      # older snapshot. For FLUSHALL, see keys_flushed.
       # Default limits: none to configure.
       # Hold: 10s, unless checks.data_lost.hold is set.
       # Metrics: rediscluster_node_keys.
@@ -400,7 +401,7 @@ groups:
         annotations: { summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="replica_link_down"} is 1, and rediscluster_node_replication_link_up of a replica
-      # is 0. The link also counts as down during a full sync, but the alert does not fire while a full sync makes progress.
+      # is 0. Or the replica reconnects again and again, and does not catch up. A full sync that makes progress does not count.
       # Default limits: none to configure.
       # Hold: 2m, unless checks.replica_link_down.hold is set.
       # Metrics: rediscluster_node_replication_link_up.
@@ -432,7 +433,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="replication_lag"} is 1. A replica is more than limits.replication_lag_bytes
       # (default 10 MB) behind its primary, or a write has been missing on it for more than limits.replication_lag_seconds (default
-      # 30 s).
+      # 30 s). Or it lacks most keys.
       # Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.
       # Hold: 1m, unless checks.replication_lag.hold is set.
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.
@@ -523,10 +524,11 @@ groups:
         labels: { check: nodes_unexpected }
         annotations: { summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="node_unreachable"} is 1. There are two cases:
+      # Condition: rediscluster_check_firing{check="node_unreachable"} is 1. There are three cases:
       # - The node does not reply to the exporter. rediscluster_node_up is 0, and rediscluster_node_ask_error{error} shows why.
       # - The node replies on the connection that the exporter already has, but two attempts to open a new connection have failed.
       #   rediscluster_node_connect_up is 0.
+      # - The node replies, but over a seventh of the exporter's requests lose a packet.
       # Default limits: none to configure.
       # Hold: 1m, unless checks.node_unreachable.hold is set.
       # Metrics: rediscluster_node_up, rediscluster_node_connect_up.
@@ -596,10 +598,11 @@ groups:
         annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
-      # to reply to the exporter. The alert has four possible reasons:
+      # to reply to the exporter. The alert has five possible reasons:
       # - A node with clients stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and
       #   node_stalled has their fixes.
       # - Many replies are much slower than usual for this node.
+      # - Bursts of traffic fill its network link.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.
       # Default limits: node_response_seconds 1s, node_response_critical_seconds 5s, slow_reply_seconds 50ms,
@@ -1141,7 +1144,8 @@ groups:
         annotations: { summary: "Failover: a replica took over the slots of its primary.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="clock_skew"} is 1 when the clocks of two nodes differ by more than
-      # limits.clock_skew_seconds (default 1 s).
+      # limits.clock_skew_seconds (default 1 s), or when all were set back. If they only differ from the clock of the exporter, the
+      # note exporter_clock_differs appears.
       # Default limits: clock_skew_seconds 1s.
       # Hold: 10m, unless checks.clock_skew.hold is set.
       # Metrics: rediscluster_node_clock_offset_seconds.
