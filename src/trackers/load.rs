@@ -27,5 +27,5 @@ pub use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};
 pub use stall_causes::waits_by_design;
 pub use stalls::{STALL_WINDOW, find_tolerated_wait};
-pub(super) use sync_times::is_in_full_sync;
+pub(super) use sync_times::SyncDetector;
 pub(super) use tracker::LoadTracker;

@@ -10,11 +10,24 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Whether a replica receives a full sync. For a silent replica, its primary shows that: the replica has acknowledged nothing yet.
-pub(crate) fn is_in_full_sync(view: &ClusterView, member: &Member) -> bool {
-    match member.snapshot_with_info() {
-        Some(snapshot) => snapshot.text("master_sync_in_progress") == Some("1"),
-        None => view.connection_at_primary(member).is_some_and(|line| line.acked_offset == 0),
+/// Shows whether a replica receives a full sync, also while it is silent.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SyncDetector {
+    /// False for a replica that was never seen, and for one that uses `SYNC`: that never acknowledges anything.
+    may_acknowledge: bool,
+}
+
+impl SyncDetector {
+    /// Adds a poll, and returns whether the replica is in a full sync. For a silent replica, its primary shows that: the replica
+    /// has connected again, and has acknowledged nothing yet.
+    pub(crate) fn update(&mut self, view: &ClusterView, member: &Member) -> bool {
+        let is_unacknowledged = view.connection_at_primary(member).is_some_and(|line| line.acked_offset == 0);
+        let Some(snapshot) = member.snapshot_with_info() else {
+            return self.may_acknowledge && is_unacknowledged;
+        };
+
+        self.may_acknowledge = !(member.is_link_up() && is_unacknowledged);
+        snapshot.text("master_sync_in_progress") == Some("1")
     }
 }
 
@@ -22,6 +35,7 @@ pub(crate) fn is_in_full_sync(view: &ClusterView, member: &Member) -> bool {
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncTimes {
     polled_at: MonotonicTime,
+    detector: SyncDetector,
     was_syncing: bool,
     /// From the last poll before the sync to the first poll after it.
     last_sync: Range<MonotonicTime>,
@@ -32,7 +46,8 @@ impl SyncTimes {
     pub(super) fn update(&mut self, view: &ClusterView, member: &Member, full_syncs: &[FullSyncs]) {
         let mut new = full_syncs.iter().rev().take_while(|sync| sync.seen_at == view.polled_at);
         let is_counted = new.any(|sync| sync.count > 0 && sync.shard == member.shard);
-        let is_syncing = !member.is_primary() && (is_counted || is_in_full_sync(view, member));
+        let is_shown = self.detector.update(view, member);
+        let is_syncing = !member.is_primary() && (is_counted || is_shown);
 
         if is_syncing && !self.was_syncing {
             self.last_sync.start = self.polled_at;

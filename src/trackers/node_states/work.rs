@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::load::{NodeLoad, is_in_full_sync};
+use crate::load::{NodeLoad, SyncDetector};
 use crate::previous_poll::PreviousPoll;
 use rce_cluster::model::child_process::ChildProcess;
 use rce_cluster::model::cluster_view::{ClusterView, Member, count_acknowledging_replicas};
@@ -68,21 +68,24 @@ pub(super) struct LastWork {
     /// Whether all voting primaries have listed the node at some time. Until then it is still joining.
     #[serde(skip)]
     has_joined: bool,
+    #[serde(skip)]
+    sync: SyncDetector,
 }
 
 impl LastWork {
     pub(super) fn update(&mut self, view: &ClusterView, member: &Member, facts: &WorkFacts<'_>) {
+        let is_in_full_sync = self.sync.update(view, member);
         let work = match view.replying_node(member.id) {
             Some(node) => self.find_work(view, node, facts),
             None if member.is_busy() => Some(Work::Script),
-            None => return self.add_silence(view, member),
+            None => return self.add_silence(view, is_in_full_sync),
         };
         self.at_last_reply = work.map(|work| (work, view.polled_at));
     }
 
-    fn add_silence(&mut self, view: &ClusterView, member: &Member) {
+    fn add_silence(&mut self, view: &ClusterView, is_in_full_sync: bool) {
         // A full sync can begin after the last reply, and block the replica before the next poll.
-        if is_in_full_sync(view, member) {
+        if is_in_full_sync {
             self.at_last_reply = Some((Work::ReceivingSync, view.polled_at));
         }
         self.before_silence.clone_from(&self.at_last_reply);
