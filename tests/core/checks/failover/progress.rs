@@ -65,7 +65,7 @@ fn failover_not_ready() {
     assert_fires_only(&barred, &["failover_not_ready"]);
     assert_fires_only(&healthy().loading("r1"), &["failover_not_ready"]);
     // Not if the link is down because the primary is dead, nor if one of two replicas is ready.
-    assert_fires_only(&down.clone().kill("m1"), &["node_unreachable"]);
+    assert_fires_only(&down.clone().kill("m1"), &["slots_uncovered", "node_unreachable"]);
     assert_fires_only(&Cluster::healthy(3, 2).link("r1_1", Link::Down { seconds: 30 }), &[]);
     // Without replicas, or with dead ones, other checks fire.
     assert_fires_only(&Cluster::healthy(3, 0), &[]);

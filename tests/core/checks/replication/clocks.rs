@@ -136,7 +136,7 @@ fn clocks_that_were_all_set_back_are_reported_without_a_handover() {
     let checked = poll_once(&cluster);
     let summary = &checked.finding("clock_skew").summary;
     assert!(summary.contains("60 min behind") && summary.contains("set back"), "{summary}");
-    assert_eq!(commands(&checked, "clock_skew"), [""; 0]);
+    assert_eq!(checked.shown_commands("clock_skew"), [""; 0]);
 }
 
 #[test]

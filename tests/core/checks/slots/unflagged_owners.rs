@@ -6,7 +6,7 @@ use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::operations::topology::promote::{self, Method, Request};
 
 use crate::checks::polls::{healthy, on_all, poll_all, poll_once, poll_twice};
-use crate::common::scenario::{CheckedPoll, commands, evidence};
+use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
 
 const PROMOTION: &str = "repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379";
@@ -51,7 +51,7 @@ fn owner_that_nobody_reaches_is_uncovered_and_its_replica_is_promoted() {
     ] {
         for checked in [poll_once(&cluster), poll_twice(&healthy(), &cluster)] {
             assert_eq!(checked.0.view.coverage.owner_unreachable.len(), 5461, "{case}");
-            let commands = commands(&checked, "slots_uncovered");
+            let commands = checked.shown_commands("slots_uncovered");
             assert!(commands[0].contains(PROMOTION), "{case}: {commands:?}");
             assert_eq!(commands[0].contains("--without-election"), case == "clocks", "{commands:?}");
             assert!(is_replaceable(&checked), "{case}");
@@ -89,8 +89,13 @@ fn owner_that_another_node_may_reach_is_neither_uncovered_nor_replaced() {
 
 #[test]
 fn owner_stays_uncovered_when_the_clocks_pass_its_last_pong() {
-    let checked = poll_twice(&with_clocks_set_back(stopped_for(35)), &stopped_for(2));
-    assert_eq!(checked.0.view.coverage.count_uncovered(), 5461);
+    let mut analyzer = Analyzer::new();
+    analyzer.poll(&with_clocks_set_back(stopped_for(35)));
+
+    // An exporter that starts now sees a new pong, and waits for the peers.
+    let later = stopped_for(2).later(Duration::from_secs(5));
+    let result = analyzer.analyze_without_replays(&later.replies());
+    assert_eq!(result.view.coverage.count_uncovered(), 5461);
 }
 
 #[test]
