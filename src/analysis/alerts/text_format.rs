@@ -170,17 +170,21 @@ fn join_commands(step: &Step, separator: char) -> String {
     }
     // After a command, the host of the step would read as the place to run it.
     let has_line = step.commands.iter().any(|command| !command.line.is_empty());
-    for command in step.commands.iter().filter(|command| !has_line || !command.line.is_empty()) {
-        let comment = format!(" ({})", replace_control_characters(&hide_step_marks(&command.comment)));
+    let shown = step.commands.iter().filter(|command| !has_line || !command.line.is_empty());
+    for (index, command) in shown.enumerate() {
+        let comment = format!("({})", replace_control_characters(&hide_step_marks(&command.comment)));
         let is_caution = advice::is_caution(&command.comment);
 
+        // On the line of the previous command, a caution would read as that command's.
         if is_caution {
+            text.push(if index == 0 { ' ' } else { separator });
             text += &comment;
         }
         if !command.line.is_empty() {
             text += &format!("{separator}`{}`", replace_control_characters(&command.line));
         }
         if !is_caution && !command.comment.is_empty() {
+            text.push(' ');
             text += &comment;
         }
     }
@@ -317,10 +321,8 @@ mod tests {
             let step = Step { text: "Run them.".into(), commands: vec![command; 2] };
             Parts::new("It is full.", "", &[step]).to_message().first_step.clone()
         };
-        assert_eq!(
-            write(1).lines().map(|line| line.starts_with("`x` (Caution: y")).collect_vec(),
-            [false, true, true]
-        );
+        let caution = replace_control_characters("(Caution: y\nz)");
+        assert_eq!(write(1), format!("Run them. {caution}\n`x`\n{caution}\n`x`"));
         assert_eq!(write(500), "Run them. The status page has its commands.");
         assert!((400..500).all(|length| measure(&write(length)) <= MAX_LENGTH));
     }
