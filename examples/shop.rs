@@ -24,7 +24,7 @@ const PRODUCT_BYTES: usize = 1000;
 
 /// Connections of the sale, and the calls that each sends at once.
 const SALE_CLIENTS: usize = 4;
-const SALE_BATCH: usize = 50;
+const SALE_BATCH: usize = 20;
 
 const RANKING: &str = "sale:{b}:ranking";
 const RANKING_SCRIPT: &str = "local sum, all = 0, redis.call('ZRANGE', KEYS[1], 0, -1) \
