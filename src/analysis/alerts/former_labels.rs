@@ -19,7 +19,7 @@ pub struct FormerAlert {
 /// Follows the labels of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct FormerLabels {
-    /// Those of the last poll.
+    /// The labels of the last poll.
     current: ClusterLabels,
     #[serde(skip)]
     ended: Vec<FormerAlert>,
@@ -40,8 +40,8 @@ impl FormerLabels {
         self.ended.retain(|it| it.labels != *labels && now.duration_since(it.ended_at) < REPORTED_AFTER_END);
     }
 
-    /// The former alerts to report next to these. Those of a check without a decision wait, because the rules would read them as
-    /// the end of the problem.
+    /// The former alerts to report next to the present `alerts`. A former alert waits while its check has no decision, because the
+    /// rules would read it as the end of the problem.
     pub(super) fn list_ended(&self, alerts: &[Alert]) -> Vec<FormerAlert> {
         let ended = self.ended.iter();
         ended.filter(|former| alerts.iter().any(|alert| alert.check == former.alert.check)).cloned().collect()

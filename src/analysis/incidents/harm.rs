@@ -162,8 +162,11 @@ impl Harm {
         if self.last_at().is_none_or(|last| last < period.from) {
             self.skip_to(period.from);
         }
+
+        let step = interval.max(Duration::from_secs(1));
         while let Some(last) = self.last_at().filter(|last| *last < period.until) {
-            self.add(last.plus(interval.max(Duration::from_secs(1))).min(period.until), failures, interval);
+            let next = last.plus(step).min(period.until);
+            self.add(next, failures, interval);
         }
     }
 

@@ -54,14 +54,16 @@ pub(super) fn assign_losses(incidents: &mut [Arc<Incident>], poll: &PollFacts<'_
 
         let open =
             incidents.iter_mut().filter(|it| it.takes_events(poll.view.polled_at) && it.is_in_time(loss));
-        let Some(home) = open.max_by_key(|incident| incident.find_last_loss_finding()) else { continue };
-        let own = &mut Arc::make_mut(home).own_losses;
+        let Some(chosen) = open.max_by_key(|incident| incident.find_last_loss_finding()) else { continue };
+
+        let own = &mut Arc::make_mut(chosen).own_losses;
         own.retain(|seen_at| losses.iter().any(|present| present.seen_at == *seen_at));
         own.push(loss.seen_at);
     }
 }
 
 impl Incident {
+    /// Whether a loss was seen late enough to belong to this incident.
     fn is_in_time(&self, loss: &Loss) -> bool {
         !self.is_final && loss.seen_at >= self.started_at.minus(LOOKBACK)
     }

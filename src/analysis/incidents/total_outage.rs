@@ -33,7 +33,7 @@ pub(super) struct TotalOutage {
     pub(super) was_blind: bool,
 }
 
-/// It is stored, so that a restart of the exporter loses no time of an outage.
+/// Follows the polls in which no node replies. It is stored, so that a restart of the exporter loses no time of an outage.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct OutageProof(Option<Unreached>);
 
@@ -42,8 +42,9 @@ impl OutageProof {
     pub(super) fn add_poll(&mut self, poll: &PollFacts<'_>, elapsed: Duration) -> Option<TotalOutage> {
         let view = poll.view;
         let now = poll.view.polled_at;
-        let known =
-            self.0.take().filter(|it| now.duration_since(it.period.until) <= SHORT_ABSENCE.max(elapsed));
+        let longest_gap = SHORT_ABSENCE.max(elapsed);
+        let stored = self.0.take();
+        let known = stored.filter(|it| now.duration_since(it.period.until) <= longest_gap);
         if view.count_reachable() > 0 {
             return known?.prove(poll, now.minus(elapsed));
         }
@@ -76,20 +77,34 @@ impl OutageProof {
 }
 
 impl Unreached {
-    /// The poll that shows the nodes again stands for the time from `counted_from` on.
+    /// The outage that the first poll with replies proves. That poll itself stands for the time from `counted_from` on.
     fn prove(self, poll: &PollFacts<'_>, counted_from: MonotonicTime) -> Option<TotalOutage> {
         let view = poll.view;
         let uptime = view.members.iter().filter_map(|it| it.snapshot_with_info()?.uptime_seconds()).max()?;
         let started_at = view.polled_at.minus(Duration::from_secs(uptime));
-        let is_proven = !has_kept_running(view, self.first_poll)
-            && self.last_blind_poll.is_none_or(|at| at.duration_since(started_at) <= MAX_START_TIME)
-            && (self.had_slots || (poll.summary.had_slots && !is_new_cluster(view)));
-        let period = Period { until: self.period.until.max(started_at.min(counted_from)), ..self.period };
-        is_proven.then_some(TotalOutage { period, was_blind: self.last_blind_poll.is_some() })
+
+        if has_kept_running(view, self.first_poll) {
+            return None;
+        }
+
+        let was_cut_off =
+            self.last_blind_poll.is_some_and(|at| at.duration_since(started_at) > MAX_START_TIME);
+        if was_cut_off {
+            return None;
+        }
+
+        let has_served_before = self.had_slots || (poll.summary.had_slots && !is_new_cluster(view));
+        if !has_served_before {
+            return None;
+        }
+
+        let until = self.period.until.max(started_at.min(counted_from));
+        let period = Period { until, ..self.period };
+        Some(TotalOutage { period, was_blind: self.last_blind_poll.is_some() })
     }
 }
 
-/// A server that refuses the exporter's login runs.
+/// Whether a server may have been down when a query failed like this. One that refuses the exporter's login runs.
 fn may_be_down(error: &QueryError) -> bool {
     matches!(
         error,
@@ -100,7 +115,7 @@ fn may_be_down(error: &QueryError) -> bool {
     )
 }
 
-/// Nodes that know each other from their `nodes.conf` send no MEET.
+/// Whether the nodes have only just formed a cluster. Nodes that know each other from their `nodes.conf` send no MEET.
 fn is_new_cluster(view: &ClusterView) -> bool {
     let meets = ["cluster_stats_messages_meet_sent", "cluster_stats_messages_meet_received"];
     view.members.iter().filter_map(Member::cluster_info).any(|info| info.sum_lines(&meets) > 0)

@@ -36,11 +36,11 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
         section.inconsistent("seeds", "missing: wanted at least one address such as 10.0.0.1:6379");
     }
 
-    let credentials = credentials(section, &raw, &mut seeds);
+    let credentials = read_credentials(section, &raw, &mut seeds);
     check_size(section, raw.expect.0);
     let checks: BTreeMap<_, _> = raw.checks.into_iter().map(|(code, Keys(check))| (code, check)).collect();
     check_codes(section, &checks);
-    let tls = tls(section, raw.tls, &seeds);
+    let tls = read_tls(section, raw.tls, &seeds);
 
     let facts = raw.service_facts.0;
     if let Some(ratio) = facts.maxmemory_ratio.filter(|ratio| *ratio <= 0.0 || *ratio > 1.0) {
@@ -49,11 +49,11 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
     }
 
     let seed_hosts = seeds.iter().filter_map(|seed| seed.target.host()).map(str::to_owned).collect();
-    let name = name(section, raw.name);
+    let name = read_name(section, raw.name);
     let operator = Operator {
-        username: command_part(section, "operator.username", raw.operator.0.username),
-        redis_cli: command_part(section, "operator.redis_cli", raw.operator.0.redis_cli),
-        exporter: command_part(section, "operator.exporter", raw.operator.0.exporter),
+        username: read_command_part(section, "operator.username", raw.operator.0.username),
+        redis_cli: read_command_part(section, "operator.redis_cli", raw.operator.0.redis_cli),
+        exporter: read_command_part(section, "operator.exporter", raw.operator.0.exporter),
         configuration: file.map(|file| (file.to_owned(), Arc::clone(&name))),
         needs_login: credentials.password.is_some() || credentials.password_command.is_some(),
         login_options: if file.is_some() { String::new() } else { write_login_options(&credentials) },
@@ -67,7 +67,7 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
     Cluster {
         name,
         credentials,
-        address_map: address_map(section, raw.address_map),
+        address_map: read_address_map(section, raw.address_map),
         prefer_hostnames: raw.prefer_hostnames,
         service: ServiceSettings {
             service: raw.service,
@@ -78,8 +78,8 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
             skips_probes: raw.connection_probes == Some(false),
             skips_name_lookups: raw.name_lookups == Some(false),
             labels: ClusterLabels {
-                owner: label(section, "owner", raw.owner),
-                environment: label(section, "environment", raw.environment),
+                owner: read_label(section, "owner", raw.owner),
+                environment: read_label(section, "environment", raw.environment),
             },
             operator: Arc::new(operator),
         },
@@ -107,7 +107,7 @@ fn write_login_options(credentials: &Credentials) -> String {
     format!("{user}--cluster.password-file {}", quote_for_shell(&file.to_string_lossy()))
 }
 
-fn name(section: &mut Section<'_>, name: Option<String>) -> Arc<str> {
+fn read_name(section: &mut Section<'_>, name: Option<String>) -> Arc<str> {
     let Some(name) = name else {
         section.inconsistent("name", "missing: wanted the value of the label redis_cluster");
         return Arc::default();
@@ -118,8 +118,8 @@ fn name(section: &mut Section<'_>, name: Option<String>) -> Arc<str> {
     name.into()
 }
 
-/// The value of a label. Routes compare it exactly, so what cannot be seen in it would send alerts to the wrong team.
-fn label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<Arc<str>> {
+/// Validates the value of a label. Routes compare it exactly, so what cannot be seen in it would send alerts to the wrong team.
+fn read_label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<Arc<str>> {
     let value = value?;
     if value.is_empty() {
         section.invalid(key, "empty: leave the key out, or write it without a value to remove a default");
@@ -132,8 +132,8 @@ fn label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<
     Some(value.into())
 }
 
-/// A part of printed commands. People paste it, so it must be what it looks like. Backquotes would end the code in a notification.
-fn command_part(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<String> {
+/// Validates a text that becomes part of printed commands. People paste it, so it must be what it looks like. Backquotes would end the code in a notification.
+fn read_command_part(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<String> {
     let value = value?.trim().to_owned();
     if value.is_empty() || value.len() > LONGEST_CALL || value.contains(|c| is_misleading(c) || c == '`') {
         let wanted = format!(
@@ -144,7 +144,7 @@ fn command_part(section: &mut Section<'_>, key: &str, value: Option<String>) -> 
     Some(value)
 }
 
-fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) -> Credentials {
+fn read_credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) -> Credentials {
     let has_key = raw.password.is_some() || raw.password_file.is_some() || raw.password_command.is_some();
     seed::resolve_lone_words(seeds, has_key);
     if seeds.iter().any(|seed| seed.has_lone_word) {
@@ -153,9 +153,9 @@ fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) 
 
     let usernames: Vec<_> = seeds.iter().flat_map(|seed| &seed.username).collect();
     let passwords: Vec<_> = seeds.iter().flat_map(|seed| &seed.password).collect();
-    let password_command = password_program(section, raw, !passwords.is_empty());
-    let username = only_secret(section, "username", &raw.username, &raw.username_file, &usernames);
-    let password = only_secret(section, "password", &raw.password, &raw.password_file, &passwords);
+    let password_command = read_password_program(section, raw, !passwords.is_empty());
+    let username = read_secret(section, "username", &raw.username, &raw.username_file, &usernames);
+    let password = read_secret(section, "password", &raw.password, &raw.password_file, &passwords);
 
     if username.is_some() && !has_key && passwords.is_empty() {
         section.inconsistent("username", "a user without password, password_file or password_command");
@@ -163,8 +163,8 @@ fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) 
     Credentials { username, password, password_command }
 }
 
-/// The only source of a user name or password: the key itself, its file, or the seeds.
-fn only_secret(
+/// Takes a user name or password from the key itself, from its file, or from the seeds. Only one of them may have it.
+fn read_secret(
     section: &mut Section<'_>,
     what: &str,
     value: &Option<SecretString>,
@@ -196,8 +196,12 @@ fn only_secret(
     None
 }
 
-/// The program that prints the password. It is the only source of a password.
-fn password_program(section: &mut Section<'_>, raw: &RawCluster, in_seeds: bool) -> Option<PasswordProgram> {
+/// Validates the program that prints the password. With such a program, no other key or seed may have a password.
+fn read_password_program(
+    section: &mut Section<'_>,
+    raw: &RawCluster,
+    in_seeds: bool,
+) -> Option<PasswordProgram> {
     let mut words = raw.password_command.as_ref()?.iter().map(|Text(word)| word.clone());
     let program = words.next().unwrap_or_default();
 
@@ -224,7 +228,7 @@ fn password_program(section: &mut Section<'_>, raw: &RawCluster, in_seeds: bool)
     None
 }
 
-fn tls(section: &mut Section<'_>, key: TlsKey, seeds: &[Seed]) -> Option<Tls> {
+fn read_tls(section: &mut Section<'_>, key: TlsKey, seeds: &[Seed]) -> Option<Tls> {
     let has_tls_seed = seeds.iter().any(|seed| seed.tls == Some(true));
     if has_tls_seed && seeds.iter().any(|seed| seed.tls != Some(true) && seed.target.host().is_some()) {
         section.invalid("seeds", "some are TLS and some are not: wanted one of both");
@@ -258,7 +262,7 @@ fn tls(section: &mut Section<'_>, key: TlsKey, seeds: &[Seed]) -> Option<Tls> {
     Some(tls)
 }
 
-fn address_map(section: &mut Section<'_>, raw: BTreeMap<String, Text>) -> BTreeMap<Address, Target> {
+fn read_address_map(section: &mut Section<'_>, raw: BTreeMap<String, Text>) -> BTreeMap<Address, Target> {
     let mut map = BTreeMap::new();
     for (from, Text(to)) in raw {
         match (seed::address(&from), seed::target(&to)) {
