@@ -44,7 +44,7 @@ fn list_first_screen() -> Vec<Panel> {
                  harm to clients.",
             )
             .series("Requests", max(ALL, SCOPE.keep_best(FAILING_OR_HARMED)))
-            .series("Split-brain slots", r#"max(@impact_slots_ratio{effect="two_primaries"}) > 0"#)
+            .series("Split brain", r#"max(@impact_slots_ratio{effect="two_primaries"}) > 0"#)
             .series("Slots", format!("min({FAILING_SLOTS}) > 0 unless on () {FAILING_REQUESTS}"))
             .runbooks(&["slots_uncovered", "commands_refused", "node_slow"]),
         tile("Nodes down", COUNT.warn_from(1.0, "orange"))
