@@ -107,12 +107,15 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     // With equal epochs, the ids decide which of them takes a higher one.
     let endangered: &[&Member] =
         if winner.config_epoch == loser.config_epoch { &[loser, winner] } else { &[loser] };
+    let has_unassigned_slots = !context.view.coverage.unassigned.is_empty();
+
     finding
         .in_situation(if is_empty { "losing_side_has_no_keys" } else { "losing_side_has_keys" })
         .with_nodes(role::LOSER, [loser])
         .with_nodes(role::HOLDING, is_demoted.then_some(winner))
         .with_nodes(role::ENDANGERED, endangered.iter().copied())
         .with_nodes(role::DEMOTED, is_demoted.then_some(loser))
+        .with_nodes("UNREADABLE", (is_demoted && has_unassigned_slots).then_some(loser))
         .with_nodes("KEEPING", (!is_demoted).then_some(loser))
         .with_nodes(role::LOST_KEYS, (is_demoted && is_emptied).then_some(loser))
         .with_nodes(role::WINNER, [winner])

@@ -185,6 +185,15 @@ fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replic
 }
 
 #[test]
+fn loser_of_a_split_brain_rejoins_only_after_unassigned_slots_have_an_owner() {
+    let split = healthy().server(Server::Redis84).split(&["m1"]).claims("r1", 0..=5460);
+    let checked = analyze(&split.unassign(0..=545));
+
+    let steps = ["Repair the network", "Follow [slots_uncovered]", "Let `10.0.0.1:6379` rejoin"];
+    assert_order(&checked, "split_brain", &steps);
+}
+
+#[test]
 fn full_disk_is_repaired_before_a_node_is_reconnected() {
     let full = healthy().info("m1", "rdb_last_bgsave_status", "err");
     let checked = analyze(&full.split(&["m1"]).claims("r1", 0..=5460));
