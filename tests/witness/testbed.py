@@ -375,7 +375,9 @@ class Testbed(lab.Lab):
         is_split = False
         for node in filter(self.replies, self.nodes):
             own = self.own_slots(node)
-            tag = next((tag for tag in itertools.chain(*lab.TAGS) if lab.slot(tag) in own), None)
+            # A primary may own only slots without markers. The numbers are tags for any other slot.
+            tags = itertools.chain(*lab.TAGS, map(str, itertools.count()))
+            tag = next(tag for tag in tags if lab.slot(tag) in own) if own else None
             if tag and "cluster_known_nodes:1\r" not in self.ask(node, "CLUSTER", "INFO"):
                 connection = self.connect(node, 3)
                 with contextlib.suppress(*NO_REPLY):
