@@ -31,6 +31,10 @@ use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
 use rce_polling::system_clock::wall_time;
 
+/// The way on for a person who follows a decision to restore, although no step has written its file.
+const NO_FILE: &str = "there is no such file. `rejoin` writes none if its node is empty, or needs no full sync. To restore from a \
+    copied data directory, load it into a temporary server, and give the HOST:PORT of that server in place of the file.";
+
 /// Where the keys come from.
 enum Source<'a> {
     File(Box<KeyReader>),
@@ -73,6 +77,9 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
         None if source == "-" => restore_stream(session, open_standard_input().await?, arguments).await?,
         None if kind.is_some_and(|kind| kind.is_fifo()) => {
             restore_stream(session, KeyReader::open(path).await?, arguments).await?
+        }
+        None if matches!(path.try_exists(), Ok(false)) => {
+            return Err(RepairError::Invalid(format!("Cannot read {source}: {NO_FILE}")));
         }
         None => verify_and_restore(session, path, arguments).await?,
     };

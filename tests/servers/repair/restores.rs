@@ -60,7 +60,9 @@ fn restore_reports_what_the_cluster_cannot_take() {
     let arguments = format!("restore {} {node} --yes", source.address);
     operator.run(&arguments).expect(1, "has no keys");
     operator.run(&format!("restore {node} {node} --yes")).expect(1, "is in cluster mode");
-    operator.run(&format!("restore missing.resp {node} --yes")).expect(4, "Cannot read missing.resp");
+    operator
+        .run(&format!("restore missing.resp {node} --yes"))
+        .expect(4, "Cannot read missing.resp: there is no such file. `rejoin` writes none");
 
     let mut client = Client::new(&source.address);
     client.send("SET {b}small value");

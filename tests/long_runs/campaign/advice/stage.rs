@@ -201,7 +201,14 @@ impl Stage {
         let mut lines = Vec::new();
         for shown in list_strings(&step[SHOWN_COMMANDS]) {
             // There is no terminal on which the command could ask.
-            lines.extend(self.fill_in_words(&format!("{shown} --yes")));
+            let mut line = format!("{shown} --yes");
+
+            // For a file that `rejoin` has not written, `restore` asks for a server with the copy.
+            let file = shown.split(' ').find(|word| word.ends_with(".resp") && !word.contains(','));
+            if let Some(file) = file.filter(|file| !self.directory.path().join(file).exists()) {
+                line = line.replace(file, "BACKUP_HOST:BACKUP_PORT");
+            }
+            lines.extend(self.fill_in_words(&line));
         }
         // A scenario that has started no server from a copy restores only the files of `repair`.
         lines.retain(|line| !line.contains("BACKUP_HOST"));
