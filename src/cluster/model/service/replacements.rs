@@ -120,7 +120,9 @@ fn fill_in(line: &str, command: &str) -> String {
             line.replace("SETTING", setting).replace("VALUE", value.trim_matches(['\'', '"']))
         }
         ["ACL", "SETUSER", user, rules] => {
-            line.replace("USER", user).replace("RULES", &rules.replace('\'', ""))
+            // The rules are quoted for a shell. They keep these quotes unless the line has its own.
+            let rules = if line.contains("'RULES'") { &rules.replace('\'', "") } else { *rules };
+            line.replace(" USER ", &format!(" {user} ")).replace("RULES", rules)
         }
         _ => line.to_owned(),
     }
