@@ -30,7 +30,7 @@ const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next
                             each other.";
 
 /// The reason for saving a node with the role [`role::UNSAVED`].
-const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a later step can delete them.";
+const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
 
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
