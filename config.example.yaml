@@ -115,6 +115,9 @@ defaults:
   # JSON API and `check` show the names of these keys. Metrics and logs never contain them. First turn on the detection of hot
   # keys on the servers: see docs/how-it-decides.md.
   hot_keys: false
+  # Names of queues and streams whose lengths and consumer groups are exported, at most 1000. A name is never a pattern. The
+  # command `access` prints the permissions for them. See docs/reference/watched-keys.md.
+  watched_keys: []
   # Once per poll.slow_interval, open an extra connection to each node, to test that new clients can connect. The exporter
   # logs in, sends PING and closes the connection. A late reply opens further connections, unless both this key and
   # stall_pings are false. Turn both off where new connections are limited or cost money. See docs/how-it-decides.md.

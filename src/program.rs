@@ -62,7 +62,13 @@ pub fn main() -> ExitCode {
             run::reference::describe_checks(include_str!("../docs/reference/alerts.md"), &sources)
                 .map_or_else(|errors| fail(errors, INVALID), |page| print_page(&page))
         }
-        Some(Subcommand::Access) => print_page(include_str!("../docs/reference/redis-acl.md")),
+        Some(Subcommand::Access) => {
+            let sources = cli.sources(environment(PREFIX));
+            print_page(&run::reference::describe_access(
+                include_str!("../docs/reference/redis-acl.md"),
+                &sources,
+            ))
+        }
         Some(Subcommand::Completions { shell }) => print(&cli::write_completions(*shell)),
         Some(Subcommand::Config(ConfigCommand::FromRedisExporter { arguments })) => {
             let converted = config::convert_redis_exporter(arguments, &environment("REDIS_"));

@@ -27,6 +27,7 @@ use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
 use rce_trackers::membership::IdsByCluster;
 use rce_trackers::previous_poll::PreviousPoll;
+use rce_trackers::watched_keys::OwnReadCounter;
 use rce_trackers::{HistorySummary, Trackers};
 
 pub use state_file::{SavedState, StateError, StateIdentity};
@@ -44,6 +45,9 @@ pub struct History {
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Whether the host names to which clients are directed resolve.
     pub resolved_names: BTreeMap<Arc<str>, bool>,
+    /// What the reads of watched keys have added to the counters of the nodes.
+    #[doc(hidden)]
+    pub own_reads: OwnReadCounter,
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,

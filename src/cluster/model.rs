@@ -41,4 +41,5 @@ pub mod stored;
 pub mod text_encoding;
 pub mod time;
 pub mod units;
+pub mod watched_keys;
 pub(crate) mod word_search;

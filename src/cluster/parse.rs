@@ -18,6 +18,7 @@ mod server_kind;
 mod slot_migrations;
 mod slot_stats;
 pub mod slow_log;
+mod stream_groups;
 
 pub use blocked_clients::parse_blocked_clients;
 pub use cache::ParseCache;
@@ -27,6 +28,7 @@ pub use scalars::{is_slot_range, parse_slot_range};
 use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 pub use slow_log::parse_slow_log;
+pub use stream_groups::{parse_pending_age, parse_stream_groups};
 
 use std::sync::Arc;
 
@@ -128,6 +130,7 @@ pub fn parse_replies_with_cause(
         exporter_connections: 0,
         exporter_failed_logins: 0,
         exporter_denials: 0,
+        own_reads: None,
         connection_probe: ConnectionProbe::NotRecorded,
         pings: Pings::default(),
         is_excerpt: false,

@@ -11,6 +11,7 @@ mod notification_templates;
 mod operator_config;
 mod receivers;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use alert_rules::{alert_name, health_rules};
@@ -23,6 +24,7 @@ pub use operator_config::operator_config;
 pub use receivers::{EMAIL, OPSGENIE, ReceiverChoice, Receivers};
 
 use rce_cluster::commands::{COMMANDS, CommandId};
+use rce_cluster::model::watched_keys::permissions::ACL_SUPPORT;
 
 /// Formats a duration like Prometheus: `30s`, `1m30s`, `6h`.
 pub fn format_duration(duration: Duration) -> String {
@@ -69,6 +71,15 @@ fn format_acl_line(rules: &[&str]) -> String {
         "ACL SETUSER monitor on >PASSWORD resetkeys resetchannels -@all {} {CLIENT_NAME_RULE}",
         rules.join(" ")
     )
+}
+
+/// The ACL SETUSER commands that add the permissions for these watched keys, each with the server versions that it is for.
+pub fn list_key_acl_lines(keys: &[Arc<str>]) -> [(&'static str, String); ACL_SUPPORT.len()] {
+    ACL_SUPPORT.map(|(servers, support)| {
+        let mut rules = support.list_command_rules();
+        rules.extend(keys.iter().map(|key| support.format_key_rule(key)));
+        (servers, format!("ACL SETUSER monitor {}", rules.join(" ")))
+    })
 }
 
 /// Server versions, oldest first, with the values of [`rce_cluster::commands::Command::since`] whose commands they have.

@@ -21,6 +21,7 @@ mod persistence;
 mod replication;
 mod series_set;
 mod stats;
+mod watched_keys;
 
 pub use collector::{ClusterCollector, Scrape, encode};
 pub use exposition_format::ExpositionFormat;
@@ -131,7 +132,7 @@ impl Metric {
 }
 
 /// All metrics in groups with their titles, in the order of the exposition.
-pub static METRIC_GROUPS: [(&str, &[Metric]); 12] = [
+pub static METRIC_GROUPS: [(&str, &[Metric]); 13] = [
     ("Cluster", cluster::METRICS),
     ("Availability", availability::METRICS),
     ("Load", load::METRICS),
@@ -144,6 +145,7 @@ pub static METRIC_GROUPS: [(&str, &[Metric]); 12] = [
     ("Persistence", persistence::METRICS),
     ("Clients, traffic and keys", stats::METRICS),
     ("Commands", commands::METRICS),
+    ("Watched keys", watched_keys::METRICS),
 ];
 
 /// Returns all metrics, in the order of the exposition.

@@ -31,6 +31,7 @@ mod slot_move_log;
 mod slot_statistics;
 mod slow_logs;
 mod start_offset;
+mod watched_keys;
 pub mod worker;
 
 use std::collections::BTreeSet;
@@ -72,6 +73,7 @@ use slot_move_log::SlotMoveLog;
 use slot_statistics::HotSlotReader;
 use slow_logs::SlowLogReader;
 use start_offset::time_to_second_poll;
+use watched_keys::KeyReader;
 
 /// What a poller shares with the rest of the exporter.
 #[derive(Clone, Default)]
@@ -98,6 +100,7 @@ pub struct Poller {
     new_addresses: NewAddresses,
     last_complete_list: LastCompleteList,
     key_counter: KeyCounter,
+    key_reader: KeyReader,
     prober: Prober,
     endpoint_names: EndpointNames,
     host_name_reader: HostNameReader,
@@ -143,6 +146,7 @@ impl Poller {
                 Arc::clone(&connector),
                 partial_counts,
             ),
+            key_reader: KeyReader::new(&cluster.service.watched_keys, poll_settings.timeout),
             prober: Prober::new(poll_settings, Arc::clone(&connector)),
             client_list_reader: ClientListReader::default(),
             blocked_client_reader: BlockedClientReader::default(),
@@ -253,15 +257,32 @@ impl Poller {
 
     async fn query_within_limit(&mut self) -> Snapshots {
         match self.context.first_poll_limit.take() {
-            Some(limit) => limit.run(Box::pin(self.query_cluster())).await.1,
-            None => self.query_cluster().await.1,
+            Some(limit) => limit.run(Box::pin(self.query_nodes_and_keys())).await,
+            None => self.query_nodes_and_keys().await,
         }
+    }
+
+    /// Queries all nodes, and then the watched keys. A capture has only the first part, and so no name of a key.
+    async fn query_nodes_and_keys(&mut self) -> Snapshots {
+        let (_, mut snapshots) = self.query_cluster().await;
+        let Some(view) = &mut snapshots.joined else { return snapshots };
+        let own_reads = &mut self.history.own_reads;
+
+        if self.key_reader.has_keys() || !own_reads.is_unused() {
+            own_reads.remove_from(view, self.history.last_view.as_deref());
+        }
+        if self.key_reader.has_keys() {
+            let reads =
+                self.key_reader.read_keys(view, &mut self.nodes, own_reads, self.schedule.is_slow_poll());
+            view.watched_keys = Box::pin(reads).await;
+        }
+        snapshots
     }
 
     /// Polls once: queries the nodes, runs the checks and logs what has changed. If the future is dropped while the checks of a
     /// large cluster run, the next poll begins without history.
     pub async fn poll(&mut self) -> PollResult {
-        let (_, snapshots) = self.query_cluster().await;
+        let snapshots = self.query_nodes_and_keys().await;
         let result = self.analyze(snapshots).await;
         self.slow_log_reader.read_on_poll_connections(&mut self.nodes).await;
         result

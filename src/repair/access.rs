@@ -292,7 +292,9 @@ impl Access {
     }
 
     fn create_poller(&self, seeds: Vec<Target>, credentials: Credentials) -> Poller {
-        let cluster = Arc::new(Cluster { seeds, credentials, ..self.cluster.clone() });
+        let mut cluster = Cluster { seeds, credentials, ..self.cluster.clone() };
+        cluster.service.watched_keys.clear();
+        let cluster = Arc::new(cluster);
         let poller = Poller::new(&cluster, self.poll, History::default(), PollerContext::default())
             .with_complete_first_poll()
             .without_commands(self.unneeded.clone());

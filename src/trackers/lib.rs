@@ -28,6 +28,7 @@ pub mod settings;
 pub mod slots;
 pub mod statistics;
 mod summary;
+pub mod watched_keys;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -4,6 +4,7 @@
 
 mod attribution;
 mod baseline;
+mod calls;
 mod copied_keys;
 mod counters;
 mod error_priority;
@@ -12,6 +13,7 @@ mod facts;
 mod failing_redirects;
 mod healthy_rates;
 mod ignored_commands;
+mod key_reads;
 mod lockout;
 mod node_rates;
 mod old_errors;

@@ -31,6 +31,7 @@ pub(crate) mod scrape_jobs;
 pub(crate) mod simulated_cluster;
 pub(crate) mod simulated_servers;
 pub(crate) mod state_directory;
+pub(crate) mod streams;
 pub(crate) mod tcp_relay;
 pub(crate) mod tools;
 pub(crate) mod web;

@@ -26,6 +26,7 @@ fn generated_tables_are_up_to_date() {
         ("reference/configuration", configuration::update),
         ("reference/metrics", metrics::update),
         ("reference/redis-acl", permissions::update),
+        ("reference/watched-keys", permissions::update_watched_keys),
         ("get-started", permissions::update_first_steps),
         ("what-pages-you", alerts::update_pages),
     ] {

@@ -38,6 +38,7 @@ use super::node_snapshot::{ConnectedReplica, NodeSnapshot};
 use super::operator::Operator;
 use super::service::ServiceFacts;
 use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
+use super::watched_keys::WatchedKey;
 use tls_options::TlsOptions;
 
 pub use build::{build_pasted_view, build_view};
@@ -112,6 +113,9 @@ pub struct ClusterView {
     /// Whether the replies are from pasted text. A member without a snapshot has not failed to reply then.
     #[doc(hidden)]
     pub is_pasted: bool,
+    /// The keys that the configuration lists, in its order.
+    #[doc(hidden)]
+    pub watched_keys: Vec<WatchedKey>,
     /// The ids, ascending, with their indices in `members`.
     by_id: Vec<(NodeId, usize)>,
     /// Indices into `members` of nodes that have a primary, ascending by its id.

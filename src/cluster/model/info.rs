@@ -75,6 +75,25 @@ impl Info {
         )
     }
 
+    /// A copy in which these fields have other values.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_values(&self, changed: &[(&str, String)]) -> Self {
+        let changed_lines = Vec::from_iter(changed.iter().map(|(field, _)| self.layout.find_line(field)));
+        let mut values = Values {
+            text: String::with_capacity(self.values.len()),
+            ends: Vec::with_capacity(self.ends.len()),
+        };
+
+        for line in 0..self.ends.len() {
+            match changed_lines.iter().position(|changed| *changed == Some(line)) {
+                Some(index) => values.push(&changed[index].1),
+                None => values.push(self.value_at(line)),
+            }
+        }
+        Self::from_values(values, Arc::clone(&self.layout))
+    }
+
     /// The layout, with which similar texts can be parsed faster.
     pub fn layout(&self) -> &Arc<InfoLayout> {
         &self.layout

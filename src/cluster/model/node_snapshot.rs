@@ -21,6 +21,7 @@ use super::info::Info;
 use super::migration::MigrationLogEntry;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
+use super::watched_keys::OwnReads;
 use command_counts::CommandCounts;
 use error_counts::ErrorCounts;
 use new_connections::ConnectionProbe;
@@ -120,6 +121,10 @@ pub struct NodeSnapshot {
     /// Number of commands of this exporter to which the node has replied with `NOPERM`.
     #[doc(hidden)]
     pub exporter_denials: u64,
+    /// The reads of watched keys that this exporter has sent before this reply; `None` if it watches no keys. The hits, misses and errors
+    /// in `info` and `error_counts` are without these reads.
+    #[doc(hidden)]
+    pub own_reads: Option<OwnReads>,
     /// The result of the newest probe with a new connection.
     #[doc(hidden)]
     pub connection_probe: ConnectionProbe,

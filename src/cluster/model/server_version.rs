@@ -32,16 +32,22 @@ pub enum Feature {
     KindsOfSlotStats,
     /// When a primary loses a slot, its replicas delete the keys of that slot, too.
     ReplicatedSlotLoss,
+    /// An ACL rule such as `%R~key` allows only reads of a key.
+    ReadPatterns,
+    /// `CLIENT NO-TOUCH`.
+    NoTouch,
 }
 
 impl Feature {
     /// Whether the server of this reply has the feature; `None` if it reports no version.
     pub fn is_in(self, info: &Info) -> Option<bool> {
         let (since_redis, since_valkey) = match self {
-            Self::SeveralSettings | Self::ExpiryTimes | Self::SlotRanges | Self::ShardedChannels => {
-                (Some((7, 0)), Some((7, 2)))
-            }
-            Self::ShardIds | Self::PortForEachProtocol | Self::ReplicatedSlotLoss => {
+            Self::SeveralSettings
+            | Self::ExpiryTimes
+            | Self::SlotRanges
+            | Self::ShardedChannels
+            | Self::ReadPatterns => (Some((7, 0)), Some((7, 2))),
+            Self::ShardIds | Self::PortForEachProtocol | Self::ReplicatedSlotLoss | Self::NoTouch => {
                 (Some((7, 2)), Some((7, 2)))
             }
             Self::LightPublishMessages => (None, Some((8, 0))),

@@ -111,6 +111,9 @@ pub struct ServiceSettings {
     /// Key `operator`: how people run printed commands.
     #[doc(hidden)]
     pub operator: Arc<Operator>,
+    /// Key `watched_keys`: the names of the keys whose lengths are read.
+    #[doc(hidden)]
+    pub watched_keys: Vec<Arc<str>>,
 }
 
 /// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.

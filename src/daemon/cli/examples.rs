@@ -38,7 +38,7 @@ const EXAMPLES: [(&str, &str); 36] = [
     ("healthcheck", "--web.listen-address :19121"),
     ("metrics", ""),
     ("checks", "--config.file config.yaml"),
-    ("access", ""),
+    ("access", "--config.file config.yaml"),
     ("completions", "bash"),
 ];
 

@@ -1,12 +1,13 @@
 //! The commands `checks`, `metrics` and `access`, which print a page of the reference.
 
 use std::io::{self, IsTerminal};
+use std::sync::Arc;
 
 use super::output::print_error;
 use crate::cli::Export;
-use rce_output::generators::insert_configured_values;
+use rce_output::generators::{insert_configured_values, list_key_acl_lines};
 use rce_output::status::render_plain_text;
-use rce_polling::config::{self, ConfigErrors, Sources};
+use rce_polling::config::{self, Cluster, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
 
 /// Returns plain text for a terminal. Programs get the Markdown.
@@ -21,12 +22,55 @@ pub fn format_for_output(markdown: &str) -> String {
 /// The reference of the alerts, with the values that the configuration sets.
 ///
 /// # Errors
-/// The file of `--config.file` is invalid. A configuration from the environment only causes a warning, because the caller may not
-/// know of it.
+/// The file of `--config.file` is invalid.
 pub fn describe_checks(reference: &str, sources: &Sources) -> Result<String, ConfigErrors> {
+    let Some(config) = load_if_given(sources)? else { return Ok(reference.to_owned()) };
+    let clusters = config.clusters.iter().map(|cluster| analysis_settings(cluster, config.poll.interval));
+    Ok(insert_configured_values(reference, &Vec::from_iter(clusters)))
+}
+
+/// The reference of the permissions, followed by those for the keys that the configuration watches.
+pub fn describe_access(reference: &str, sources: &Sources) -> String {
+    let config = load_if_given(sources).unwrap_or_else(|errors| {
+        print_error(&format!(
+            "warning: watched keys are left out, because the configuration is invalid: {errors}"
+        ));
+        None
+    });
+
+    let lines = config.map(|config| render_key_permissions(&config.clusters)).unwrap_or_default();
+    if lines.is_empty() {
+        return reference.to_owned();
+    }
+    format!("{reference}\n## Permissions for your watched keys\n\n```{lines}```\n")
+}
+
+/// The commands that allow the watched keys of each cluster, with comments; empty if no key is watched.
+pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
+    let mut text = String::new();
+    for cluster in clusters {
+        let keys = &cluster.service.watched_keys;
+        if keys.is_empty() {
+            continue;
+        }
+
+        text += &format!(
+            "\n# The watched keys of cluster {}. After you have created the user, run one of these lines on every node.\n",
+            cluster.name
+        );
+        for (servers, line) in list_key_acl_lines(keys) {
+            text += &format!("# {servers}\n{line}\n");
+        }
+    }
+    text
+}
+
+/// Loads the configuration if there is one. An invalid one from the environment only causes a warning, because the caller may not
+/// know of it.
+fn load_if_given(sources: &Sources) -> Result<Option<Config>, ConfigErrors> {
     let has_defaults = sources.environment.keys().any(|name| name.contains("_DEFAULTS__"));
     if !sources.names_clusters() && !has_defaults {
-        return Ok(reference.to_owned());
+        return Ok(None);
     }
 
     let mut sources = sources.clone().without_sharding();
@@ -36,17 +80,13 @@ pub fn describe_checks(reference: &str, sources: &Sources) -> Result<String, Con
     }
 
     match config::load_selected(&sources) {
-        Ok(config) => {
-            let clusters =
-                config.clusters.iter().map(|cluster| analysis_settings(cluster, config.poll.interval));
-            Ok(insert_configured_values(reference, &Vec::from_iter(clusters)))
-        }
+        Ok(config) => Ok(Some(config)),
         Err(errors) if sources.file.is_some() => Err(errors),
         Err(errors) => {
             print_error(&format!(
                 "warning: these are the defaults, because the configuration is invalid: {errors}"
             ));
-            Ok(reference.to_owned())
+            Ok(None)
         }
     }
 }

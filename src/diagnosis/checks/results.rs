@@ -10,3 +10,4 @@ mod node_service;
 pub(super) mod notes;
 mod silent_replicas;
 pub(super) mod uncounted_harm;
+mod watched_keys;

@@ -7,19 +7,6 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::shard::{Presence, Votes};
 
-/// The slot of a key: CRC16 (XMODEM) of its hash tag, or of the whole key if it has none.
-pub fn compute_slot(key: &[u8]) -> u16 {
-    let after_brace = memchr::memchr(b'{', key).map(|start| &key[start + 1..]);
-    let tag = after_brace.and_then(|rest| Some(&rest[..memchr::memchr(b'}', rest)?]));
-    let mut crc = 0_u16;
-    for byte in tag.filter(|tag| !tag.is_empty()).unwrap_or(key) {
-        let mut high = (crc >> 8) ^ u16::from(*byte);
-        high ^= high >> 4;
-        crc = (crc << 8) ^ (high << 12) ^ (high << 5) ^ high;
-    }
-    crc % SLOT_COUNT
-}
-
 /// Where the keys of a slot belong.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {

@@ -13,6 +13,7 @@ mod panel_json;
 mod queries;
 mod shared_panels;
 mod style;
+mod watched_keys;
 
 use itertools::Itertools;
 use serde_json::{Value, json};

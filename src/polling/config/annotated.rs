@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::errors::{ConfigErrors, Report};
 use super::sources::Sources;
+use rce_cluster::model::control_characters::escape_in_json;
 use secrets::remove_secrets;
 
 /// The configuration file that explains every key.
@@ -80,6 +81,7 @@ fn render_keys(keys: &Keys, before_first: &str) -> String {
         for line in find_comment(key) {
             text += &format!("{indent}{line}\n");
         }
+        let value = escape_in_json(&value.to_string());
         text += &format!("{}{key}: {value}\n", if n == 0 { before_first } else { &indent });
     }
     text

@@ -88,6 +88,8 @@ pub(super) struct RawCluster {
     pub(super) latency_stats: bool,
     #[serde(deserialize_with = "units::switch")]
     pub(super) hot_keys: bool,
+    /// `None` for a name that could not be read.
+    pub(super) watched_keys: Vec<Option<Text>>,
     #[serde(deserialize_with = "units::switch")]
     pub(super) connection_probes: Option<bool>,
     #[serde(deserialize_with = "units::switch")]

@@ -14,8 +14,9 @@ use super::ratios::normalize_ratio;
 use super::value_reader::{Mismatch, ReadError, ValueReader};
 
 /// Keys that take a list; or one text with commas, as environment variables and flags give it.
-const LISTS: [&str; 9] = [
+const LISTS: [&str; 10] = [
     "seeds",
+    "watched_keys",
     "ignored_error_codes",
     "ignored_error_commands",
     "ignored_risky_settings",

@@ -2,6 +2,7 @@
 
 mod flags;
 mod password_file;
+mod single_keys;
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,9 @@ use super::paths::{NO_PATH, can_be_path};
 use super::seed::{Seed, resolve_lone_words};
 use flags::{Counterpart, FLAGS, Flag};
 use password_file::PasswordFile;
+use rce_cluster::model::control_characters::escape_in_json;
 use rce_cluster::model::text_encoding::trim_pasted;
+use single_keys::{FLAGS_WITH_KEYS, SingleKeys};
 
 /// Where the converted configuration expects the password.
 const PASSWORD_FILE: &str = "/etc/redis-cluster-exporter/password";
@@ -85,6 +88,7 @@ pub fn convert_redis_exporter(
         }
     };
 
+    let keys = settings.list_keys();
     let mut text = HEADER.to_owned();
     for (n, seeds) in clusters.iter().enumerate() {
         let suffix = if n == 0 { String::new() } else { format!("-{}", n + 1) };
@@ -99,11 +103,12 @@ pub fn convert_redis_exporter(
         if settings.is_on("cluster-discover-hostnames") {
             text += "    prefer_hostnames: true\n";
         }
+        text += &keys.to_setting();
         text += COMMAND_STATS;
     }
 
     let uses_tls = clusters.iter().flatten().any(|seed| seed.tls == Some(true));
-    Ok(text + &settings.log() + &settings.missing(uses_tls) + &warn_of_ignored_arguments(arguments))
+    Ok(text + &settings.log() + &settings.missing(uses_tls, &keys) + &warn_of_ignored_arguments(arguments))
 }
 
 impl GivenSettings {
@@ -158,6 +163,14 @@ impl GivenSettings {
 
     fn is_on(&self, flag: &str) -> bool {
         self.text(flag).is_some_and(is_true)
+    }
+
+    fn list_keys(&self) -> SingleKeys {
+        let mut keys = SingleKeys::default();
+        for given in FLAGS_WITH_KEYS.iter().filter_map(|flag| self.0.get(flag)) {
+            keys.add_list(&given.origin, given.value.expose_secret());
+        }
+        keys
     }
 
     /// User name and password file, with the reason why the password is not here.
@@ -248,8 +261,8 @@ impl GivenSettings {
     }
 
     /// A comment for each setting that has no counterpart.
-    fn missing(&self, uses_tls: bool) -> String {
-        let mut text = String::new();
+    fn missing(&self, uses_tls: bool, keys: &SingleKeys) -> String {
+        let mut text = keys.describe_left_out();
         for flag in &FLAGS {
             let Some(given) = self.0.get(flag.name) else { continue };
             let is_off = flag.is_switch && !is_true(given.value.expose_secret());
@@ -336,5 +349,5 @@ fn is_true(text: &str) -> bool {
 
 /// Quotes a text for YAML, which reads strings of JSON.
 fn quote(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
+    escape_in_json(&serde_json::Value::from(text).to_string())
 }

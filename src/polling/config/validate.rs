@@ -2,6 +2,7 @@
 
 mod cluster;
 mod warnings;
+mod watched_keys;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -18,6 +18,7 @@ use rce_cluster::model::errors::{ClassifiedError, QueryError};
 use rce_cluster::model::node_snapshot::CertificateExpiry;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::WallTime;
+use rce_cluster::model::watched_keys::key_commands::KeyCall;
 
 /// Without probes, a connection whose certificate expires soon is replaced after this long.
 const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);
@@ -60,6 +61,8 @@ pub(super) enum Commands<'a> {
     KeyCount(&'a [u16]),
     /// CLUSTER SLOT-STATS from the first slot to the last.
     SlotStatistics(u16, u16),
+    /// Commands for watched keys.
+    Keys(&'a [KeyCall<'a>]),
 }
 
 /// A query without a complete set of replies.
@@ -180,6 +183,7 @@ impl Connection {
                 request.add(CommandId::DbSize);
             }
             Commands::SlotStatistics(first, last) => request.add_slot_statistics(first, last),
+            Commands::Keys(calls) => request.add_key_calls(calls),
         }
 
         self.requests += 1;

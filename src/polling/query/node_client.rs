@@ -25,6 +25,7 @@ use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::model::watched_keys::key_commands::KeyCall;
 use rce_cluster::parse::parse_slot_stats;
 
 /// Slots in one request for statistics.
@@ -167,6 +168,12 @@ impl NodeClient {
             }
         }
         Ok(Some(statistics))
+    }
+
+    /// Sends commands for watched keys, and returns one reply for each.
+    pub(crate) async fn read_keys(&mut self, calls: &[KeyCall<'_>]) -> Result<Vec<Reply>, QueryError> {
+        let responses = self.send(Commands::Keys(calls)).await.map_err(|failure| failure.reason.error)?;
+        Ok(responses.key_replies)
     }
 
     /// Sends CLIENT LIST; `None` if the query fails. The error is dropped, because it could quote names of clients.
@@ -339,7 +346,10 @@ impl NodeClient {
 
         let (replies, timing) = result?;
         self.commands += replies.len() as u64;
-        self.connector.totals.count_denials(&self.target, &replies);
+        // The errors for watched keys are taken out of the counters themselves.
+        if !matches!(commands, Commands::Keys(_)) {
+            self.connector.totals.count_denials(&self.target, &replies);
+        }
 
         let responses = request.assign(replies, timing);
         self.idle.lock().connection = responses.is_ok().then_some(connection);

@@ -9,6 +9,7 @@ use rce_cluster::commands::{CommandId, CommandReply, QUERIED_SETTINGS};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::model::watched_keys::key_commands::KeyCall;
 
 /// The name under which servers list the exporter's connections.
 const CLIENT_NAME: &str = "redis-cluster-exporter";
@@ -33,6 +34,8 @@ enum ExpectedReply {
     Setting,
     /// CLUSTER COUNTKEYSINSLOT of this slot.
     SlotKeys(u16),
+    /// A command for a watched key.
+    Key,
     /// The text of the last PING. A server repeats it: after a reply too many, another would be in its place.
     Marker(String),
 }
@@ -43,6 +46,8 @@ pub(super) struct Responses {
     pub(super) command_replies: Vec<CommandReply>,
     /// Replies to CLUSTER COUNTKEYSINSLOT, by slot.
     pub(super) slot_keys: Vec<(u16, Reply)>,
+    /// Replies to the commands for watched keys, in their order.
+    pub(super) key_replies: Vec<Reply>,
 }
 
 /// When a request was sent, and how long its replies took.
@@ -115,6 +120,18 @@ impl Request {
         }
     }
 
+    /// Adds commands for watched keys.
+    pub(super) fn add_key_calls(&mut self, calls: &[KeyCall<'_>]) {
+        let mut command = redis::Cmd::new();
+        for call in calls {
+            command.clear();
+            for word in call.list_words() {
+                command.arg(word);
+            }
+            self.push(&command, ExpectedReply::Key);
+        }
+    }
+
     /// Ends the request.
     pub(super) fn add_marker(&mut self, number: u64) {
         let marker = format!("{CLIENT_NAME}-{number}");
@@ -139,6 +156,7 @@ impl Request {
         let mut command_replies = Vec::with_capacity(CommandId::ALL.len());
         let mut settings = Vec::new();
         let mut slot_keys = Vec::new();
+        let mut key_replies = Vec::new();
 
         for (expected, reply) in self.expected.into_iter().zip(replies) {
             let reply = shorten_error(reply);
@@ -158,6 +176,7 @@ impl Request {
                     check_reply(CommandId::CountKeysInSlot, &reply)?;
                     slot_keys.push((slot, reply));
                 }
+                ExpectedReply::Key => key_replies.push(reply),
                 ExpectedReply::Marker(marker) => check_marker(&marker, &reply)?,
             }
         }
@@ -165,7 +184,7 @@ impl Request {
         if !settings.is_empty() {
             command_replies.push(timing.command_reply(CommandId::ConfigGet, merge_settings(settings)));
         }
-        Ok(Responses { timing, command_replies, slot_keys })
+        Ok(Responses { timing, command_replies, slot_keys, key_replies })
     }
 }
 

@@ -9,10 +9,9 @@ use super::resp_reader::{ReadError, RespReader};
 use crate::error::{RepairError, Result};
 use crate::terminal::{Progress, Terminal};
 use rce_cluster::model::info::parse_digits;
-use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::key_access::BATCH_BYTES;
 use rce_diagnosis::operations::origin::Origin;
-use rce_diagnosis::operations::routes::compute_slot;
 
 /// The most keys in one batch.
 const BATCH_KEYS: usize = 4096;

@@ -14,9 +14,9 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::{format_keys, format_with_commas};
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
-use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::routes::{Route, Routes, compute_slot};
+use rce_diagnosis::operations::routes::{Route, Routes};
 use rce_polling::system_clock::wall_time;
 
 /// The most keys that are looked up at once. Larger buffers could make a full node evict keys.

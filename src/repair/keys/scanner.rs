@@ -14,9 +14,8 @@ use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
-use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::key_access::{choose_batch_bytes, list_databases};
-use rce_diagnosis::operations::routes::compute_slot;
 
 /// DUMP of a key with so many bytes of memory can block a server for a second or more.
 const HUGE_KEY_BYTES: u64 = 32 << 20;

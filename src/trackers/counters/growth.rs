@@ -23,7 +23,7 @@ pub(crate) struct Totals {
 }
 
 impl Totals {
-    pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
+    pub(crate) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
         Self { commands: snapshot.count_commands(), errors: snapshot.error_counts.sum() }
     }
 

@@ -11,9 +11,10 @@
 
 use std::collections::BTreeMap;
 
+use super::calls::Calls;
 use super::copied_keys::count_rejected_copies;
 use super::facts::{CommandRates, RequestRates, is_own_error};
-use super::reading::{Calls, Growth, IGNORED};
+use super::reading::{Growth, IGNORED};
 use super::whole_requests::count_whole_requests;
 use rce_cluster::model::command_kinds::{CommandKind, CommandName};
 use rce_cluster::model::error_codes::{

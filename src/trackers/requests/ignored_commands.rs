@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use super::calls::Calls;
 use super::facts::is_own_error;
-use super::reading::{Calls, Growth};
+use super::reading::Growth;
 use rce_cluster::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPASS};
 
 /// Removes the errors of the `ignored` commands. Their refusals stay, and so do the errors about the state of the server.

@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::calls::{Calls, list_calls};
 use super::facts::divide;
 use super::failing_redirects::RedirectRates;
+use super::key_reads::remove_key_reads;
 use crate::counters::{Span, count_growth};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::error_codes::{MOVED, TRYAGAIN, to_public_code};
 use rce_cluster::model::impact::COMMANDS_OF_REPLICA;
-use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
+use rce_cluster::model::watched_keys::OwnReads;
 
 /// Stands for the codes that the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";
@@ -52,6 +54,7 @@ pub(super) struct RequestReading {
     errors: ErrorCounts,
     exporter_failed_logins: u64,
     exporter_denials: u64,
+    own_reads: Option<OwnReads>,
     refuses_pings: bool,
     /// Whether the node has no function library, or fewer than a primary.
     lacks_functions: bool,
@@ -61,19 +64,6 @@ pub(super) struct RequestReading {
     reads: u64,
     bytes_read: u64,
     imported_bytes: u64,
-}
-
-/// The calls of one command between two replies.
-pub(super) struct Calls<'a> {
-    pub(super) name: &'a CommandName,
-    /// Those that ran, with or without an error.
-    pub(super) executed: f64,
-    /// Those that ran and returned an error.
-    pub(super) failed: f64,
-    /// Those that the server refused or redirected before they ran.
-    pub(super) rejected: f64,
-    /// Whether any call has succeeded since the server started.
-    pub(super) has_ever_succeeded: bool,
 }
 
 /// What a node has counted between two replies.
@@ -178,6 +168,7 @@ impl RequestReading {
             errors: snapshot.error_counts.clone(),
             exporter_failed_logins: snapshot.exporter_failed_logins,
             exporter_denials: snapshot.exporter_denials,
+            own_reads: snapshot.own_reads,
             own_unknown_commands: sent.clone().filter(|sent| sent.succeeded.is_none()).count(),
             own_denied_commands: sent.clone().filter(|sent| sent.succeeded != Some(true)).count(),
             refuses_pings: sent.any(|sent| sent.command == ping && sent.succeeded == Some(false)),
@@ -217,13 +208,18 @@ impl RequestReading {
         // A connection that is closed takes one read, and a long command takes several.
         let further_reads =
             connections + span.count(self.bytes_read, earlier.bytes_read) as f64 / SEGMENT_BYTES;
-        let commands = self.commands.as_deref().zip(earlier.commands.as_deref());
+
+        let counts = self.commands.as_deref().zip(earlier.commands.as_deref());
+        let mut commands = counts.map(|(now, before)| list_calls(now, before, span));
+        if let (Some(commands), Some(own_reads)) = (&mut commands, self.own_reads) {
+            remove_key_reads(commands, own_reads, earlier.own_reads.unwrap_or_default());
+        }
 
         Growth {
             seconds: span.seconds,
             is_primary: self.processed.is_primary,
             has_imported: self.imported_bytes > earlier.imported_bytes,
-            commands: commands.map(|(now, before)| list_calls(now, before, span)),
+            commands,
             errors: count_errors(&self.errors, &earlier.errors, span, ignored),
             estimated_requests: self.processed.estimate_requests_since(earlier.processed, span),
             own_commands: own_commands - self.processed.count_own_pings_since(earlier.processed),
@@ -262,28 +258,4 @@ fn count_errors(
         *sum += span.count(count, before.get(code).unwrap_or(0)) as f64;
     }
     Some(errors)
-}
-
-/// The commands that were called between two replies to INFO commandstats.
-fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) -> Vec<Calls<'a>> {
-    let commands = now.iter_with(before);
-    let mut calls = Vec::with_capacity(commands.len());
-    for (name, now, before) in commands {
-        let count = |field| span.count(now.count(field), before.count(field));
-        let executed = count(CallField::Calls);
-        let failed = count(CallField::Failed);
-        let rejected = count(CallField::Rejected);
-        if executed == 0 && failed == 0 && rejected == 0 {
-            continue;
-        }
-
-        calls.push(Calls {
-            name,
-            executed: executed as f64,
-            failed: failed as f64,
-            rejected: rejected as f64,
-            has_ever_succeeded: now.count(CallField::Calls) > now.count(CallField::Failed),
-        });
-    }
-    calls
 }

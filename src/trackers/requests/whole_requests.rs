@@ -1,7 +1,8 @@
 //! Servers count each command inside a script or a transaction, and applications see one request. Only a lower limit of these
 //! requests is known.
 
-use super::reading::{Calls, Growth};
+use super::calls::Calls;
+use super::reading::Growth;
 
 /// Number of commands that a script or a transaction is taken to have at most.
 const MAX_PARTS: f64 = 100.0;

@@ -11,6 +11,7 @@ use rce_cluster::model::finding::ChangeUnit;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
+use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 
 /// Errors that follow from every failover or migration.
 const LEFT_OUT_CODES: [&str; 3] = ["ASK", "CLUSTERDOWN", "MOVED"];
@@ -121,6 +122,17 @@ pub(super) fn measure_commands(
             });
         }
     }
+}
+
+/// Removes the calls that can all be reads of watched keys. Each of those has one `ASKING`, and they rise on a node that gets the keys.
+pub(super) fn remove_key_reads(samples: &mut Vec<Sample>) {
+    let is_calls_of = |sample: &Sample, command: KeyCommand| matches!(&sample.signal, Signal::CommandCalls(name) if command.is_counted_as(name));
+    let Some(asking) = samples.iter().find(|sample| is_calls_of(sample, KeyCommand::Asking)) else { return };
+
+    let reads = asking.value;
+    samples.retain(|sample| {
+        sample.value > reads || !KeyCommand::ALL.into_iter().any(|command| is_calls_of(sample, command))
+    });
 }
 
 /// Whether exporters can have sent a command so often per second. Only their key counts send many.

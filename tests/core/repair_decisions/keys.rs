@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rce_cluster::model::slots::compute_slot;
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_view::ClusterView;
 use redis_cluster_exporter::model::info::Info;
@@ -14,7 +15,7 @@ use redis_cluster_exporter::operations::nodes::find_node;
 use redis_cluster_exporter::operations::rejoin::{
     describe_membership, is_outdated_primary, list_possible_holders,
 };
-use redis_cluster_exporter::operations::routes::{Route, Routes, compute_slot};
+use redis_cluster_exporter::operations::routes::{Route, Routes};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};

@@ -15,6 +15,7 @@ use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::prometheus::{Prometheus, get};
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
 use crate::common::scrape_jobs::export_jobs;
+use crate::common::streams::fill_stream;
 
 /// Parts of the locations of queries that can return nothing while the cluster is healthy.
 const NEED_FAULT: [&str; 12] = [
@@ -121,12 +122,13 @@ fn every_query_returns_series_from_a_real_cluster() {
         // Each node owns a third of these keys and rejects the others.
         (0..20).for_each(|key| drop(cluster.cli(node, &["SET", &format!("key:{key}"), "1"])));
     }
+    fill_stream(&cluster, cluster.primary(0), "orders");
     let _application =
         Application::start(cluster.primary(2), &[&["SET", "a", "1"], &["GET", "a"], &["LPOP", "a"]]);
     let pair = [0, 1].map(|seed| {
         let seed = cluster.primary(seed);
         Exporter::with_file(&format!(
-            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true}}]\n"
+            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true, watched_keys: [orders]}}]\n"
         ))
     });
     for exporter in &pair {

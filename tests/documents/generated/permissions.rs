@@ -1,5 +1,6 @@
 //! Generated parts of `docs/reference/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
+use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use redis_cluster_exporter::checks::CHECKS;
 use redis_cluster_exporter::commands::{COMMANDS, Command, Frequency, Need};
 use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line, acl_line_without_settings};
@@ -29,6 +30,14 @@ pub(crate) fn update(document: &str) -> String {
     text = replace_block(&text, "## Without CONFIG GET", &costs);
     let head = ["Command", "Needed", "Sent", "Servers", "ACL rule", "Without it", "Label `probe`"];
     replace_block(&text, "## All commands", &table(head, COMMANDS.iter().map(row)))
+}
+
+/// The page about watched keys with the current table of their commands.
+pub(crate) fn update_watched_keys(document: &str) -> String {
+    let rows = KeyCommand::ALL
+        .map(KeyCommand::definition)
+        .map(|row| [row.words.join(" "), format!("`+{}`", row.name), row.if_refused.to_owned()]);
+    replace_block(document, "## Permissions", &table(["Command", "ACL rule", "Without it"], rows))
 }
 
 /// The first page of the manual with a current command. Its reader has the password in a file.

@@ -93,7 +93,12 @@ fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
         list_folders(CHECKS_MODULE),
         "a loose file"
     );
-    assert!(list_folders(&["trackers"]).difference(&listed).eq(&["counters", "restarts", "rises"]));
+    assert!(list_folders(&["trackers"]).difference(&listed).eq(&[
+        "counters",
+        "restarts",
+        "rises",
+        "watched_keys"
+    ]));
     for check in CHECKS {
         let has_file = |file: &SourceFile| matches!(strip_module(&file.module, CHECKS_MODULE), [_, name] if name == check.code);
         assert!(files.iter().any(has_file), "{}", check.code);

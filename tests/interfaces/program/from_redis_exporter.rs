@@ -207,3 +207,23 @@ fn converts_command_lines_as_units_have_them() {
     let (code, _, error) = convert(&["--redis.password hunter2"], &[]);
     assert!(code == 4 && error.contains("--redis.password=VALUE") && !error.contains("hunter2"), "{error}");
 }
+
+#[test]
+fn converts_single_keys_and_streams_and_explains_the_others() {
+    let (text, cluster) = converted(
+        &[
+            "--check-single-keys=db0=celery, bull%3A%7Bmail%7D%3Await,0=a+b%2C%22%0A,db1=other,a=b=c",
+            "--check-keys=a*",
+        ],
+        &[("REDIS_EXPORTER_CHECK_SINGLE_STREAMS", "orders,celery")],
+    );
+    let keys = Vec::from_iter(cluster.service.watched_keys.iter().map(|key| &**key));
+    assert_eq!(keys, ["celery", "bull:{mail}:wait", "a b,\"\n", "orders"], "{text}");
+    for comment in [
+        "item \"db1=other\": only keys of database 0",
+        "item \"a=b=c\": wanted NAME or db0=NAME",
+        "--check-keys: patterns are not supported",
+    ] {
+        assert!(text.contains(comment), "{comment}\n{text}");
+    }
+}

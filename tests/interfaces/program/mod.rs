@@ -20,4 +20,5 @@ mod secrets;
 #[cfg(unix)]
 mod systemd_service;
 mod tls_key;
+mod watched_keys;
 mod wrong_seeds;

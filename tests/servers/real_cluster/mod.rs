@@ -34,3 +34,4 @@ mod tls;
 mod tls_fallback;
 mod tls_version_1;
 mod topology;
+mod watched_keys;

@@ -179,7 +179,7 @@ pub(super) struct Values {
 }
 
 impl Values {
-    fn push(&mut self, value: &str) {
+    pub(super) fn push(&mut self, value: &str) {
         self.text.push_str(value);
         self.ends.push(self.text.len() as u32);
     }

@@ -19,7 +19,7 @@ pub struct ErrorCounts {
 
 impl ErrorCounts {
     /// Parses the lines `errorstat_CODE:count=1`.
-    pub(crate) fn from_info(info: &Info) -> Self {
+    pub fn from_info(info: &Info) -> Self {
         let mut is_complete = info.text("total_error_replies").is_some() && info.text(STOPPED).is_none();
         let mut by_code = Vec::new();
         for (code, counts) in info.with_prefix("errorstat_") {

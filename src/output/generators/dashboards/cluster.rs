@@ -5,6 +5,7 @@ use super::panel::*;
 use super::queries::*;
 use super::shared_panels::*;
 use super::style::*;
+use super::watched_keys::list_watched_keys;
 
 const SCOPE: DashboardScope = DashboardScope::Cluster;
 
@@ -15,6 +16,7 @@ pub(super) fn list_sections() -> Vec<Section> {
         Section::open("", list_state()),
         Section::open("", list_load()),
         Section::closed("Commands", details::list_commands()),
+        Section::closed("Queues and streams", list_watched_keys()),
         Section::closed("Slots", details::list_slots()),
         Section::closed("Topology", details::list_topology()),
         Section::closed("Replication", details::list_replication()),

@@ -29,7 +29,9 @@ const fn switch(name: &'static str, counterpart: Counterpart) -> Flag {
     Flag { name, is_switch: true, counterpart }
 }
 
-const READS_KEYS: Counterpart = Missing("this exporter reads no keys; keep redis_exporter for that");
+const PATTERNS: Counterpart = Missing(
+    "patterns are not supported; list the name of each key in `watched_keys`, or keep redis_exporter for that",
+);
 const WEB: Counterpart = Missing(
     "TLS and passwords of the exporter's own port are set in the file that `web.config_file` names, in the format of all \
      Prometheus exporters",
@@ -99,17 +101,20 @@ pub(super) const FLAGS: [Flag; 59] = [
     switch("include-sentinel-peer-info", NO_CLUSTER),
     switch("include-search-indexes-metrics", NO_CLUSTER),
     text("check-search-indexes", NO_CLUSTER),
-    text("check-keys", READS_KEYS),
-    text("check-single-keys", READS_KEYS),
-    text("check-key-groups", READS_KEYS),
-    text("check-keys-batch-size", READS_KEYS),
-    text("max-distinct-key-groups", READS_KEYS),
-    text("count-keys", READS_KEYS),
-    text("check-streams", READS_KEYS),
-    text("check-single-streams", READS_KEYS),
-    switch("streams-exclude-consumer-metrics", READS_KEYS),
-    switch("disable-exporting-key-values", READS_KEYS),
-    switch("skip-checkkeys-for-role-master", READS_KEYS),
+    text("check-keys", PATTERNS),
+    text("check-single-keys", Converted),
+    text("check-key-groups", PATTERNS),
+    text("check-keys-batch-size", PATTERNS),
+    text("max-distinct-key-groups", PATTERNS),
+    text("count-keys", PATTERNS),
+    text("check-streams", PATTERNS),
+    text("check-single-streams", Converted),
+    switch("streams-exclude-consumer-metrics", Unneeded),
+    switch("disable-exporting-key-values", Unneeded),
+    switch(
+        "skip-checkkeys-for-role-master",
+        Missing("each watched key is read from the primary that owns it"),
+    ),
     switch("version", Unneeded),
 ];
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
 
+use super::watched_keys::read_watched_keys;
 use crate::config::credentials::is_command_line;
 use crate::config::errors::{Section, Suggestion, suggest};
 use crate::config::raw::RawCluster;
@@ -82,6 +83,7 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
                 environment: read_label(section, "environment", raw.environment),
             },
             operator: Arc::new(operator),
+            watched_keys: read_watched_keys(section, raw.watched_keys),
         },
         tls,
         expect: raw.expect.0,

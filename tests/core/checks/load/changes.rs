@@ -90,6 +90,29 @@ fn one_high_poll_is_no_change() {
 }
 
 #[test]
+fn reads_of_watched_keys_are_no_change_but_the_same_commands_of_an_application_are() {
+    let crowd_with = |lengths| {
+        let mut workload = Workload::new();
+        workload.cluster = workload.cluster.clone().info("m1", "connected_clients", "9900");
+        let reads = [
+            Work::WatchedKeys,
+            Calls("asking", 400.0, 0.0),
+            Calls("type", 200.0, 0.0),
+            Calls("llen", lengths, 0.0),
+        ];
+        list_changes(&workload.poll(&with(&USUAL, &reads), 8), "clients_near_limit")
+    };
+    let of_commands =
+        |changes: Vec<String>| Vec::from_iter(changes.into_iter().filter(|it| it.starts_with("Calls")));
+
+    assert_eq!(of_commands(crowd_with(200.0)), [""; 0]);
+    assert_eq!(
+        of_commands(crowd_with(9000.0)),
+        ["Calls of LLEN rose from 0 to 9,000 a second on 10.0.0.1:6379."]
+    );
+}
+
+#[test]
 fn three_families_with_the_largest_rises_have_one_line_each() {
     let changes = slow_down_with(&[
         Counter("total_net_input_bytes", 9e8),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
+use rce_cluster::model::watched_keys::OwnReads;
 
 use super::USUAL;
 use crate::checks::timeline::Timeline;
@@ -30,6 +31,8 @@ pub(in crate::checks) enum Work {
     Ping(u64, Scope),
     /// So many of the 20 requests of the exporter since the last poll lose a packet.
     Lost(u64),
+    /// The exporter has watched keys.
+    WatchedKeys,
 }
 
 /// Three shards whose nodes count their work.
@@ -90,6 +93,8 @@ impl Workload {
         let checked = self.timeline.analyzer.poll_with(&replies, &|node| {
             if chosen.contains(&node.target.to_string()) {
                 add_waits(node, work);
+                node.own_reads =
+                    work.iter().any(|part| matches!(part, Work::WatchedKeys)).then(OwnReads::default);
             }
         });
         if polls > 1 { self.poll(work, polls - 1) } else { checked }
@@ -111,7 +116,7 @@ impl Workload {
             }
             Work::Waits(share) => add("eventloop_duration_sum", "", share * 1e6),
             Work::Counter(field, rate) => add(field, "", rate),
-            Work::Lost(_) | Work::Queued(_) | Work::Delayed(_) | Work::Ping(..) => {}
+            Work::Lost(_) | Work::Queued(_) | Work::Delayed(_) | Work::Ping(..) | Work::WatchedKeys => {}
         }
     }
 }

@@ -1,0 +1,132 @@
+//! The table of commands that the exporter sends only for watched keys. None of them returns a value or an entry, and none takes
+//! longer for a key with more entries.
+
+/// A command for watched keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyCommand {
+    /// The type of a key, and whether it exists.
+    Type,
+    /// The length of a list.
+    ListLength,
+    /// The length of a set.
+    SetLength,
+    /// The length of a sorted set.
+    SortedSetLength,
+    /// The length of a hash.
+    HashLength,
+    /// The length of a stream.
+    StreamLength,
+    /// The consumer groups of a stream.
+    StreamGroups,
+    /// The oldest pending entry of a consumer group.
+    OldestPending,
+    /// Lets the target of a migration run the next command.
+    Asking,
+    /// Keeps the reads of a connection from making a key look used.
+    NoTouch,
+}
+
+/// A row of the table.
+#[derive(Debug)]
+pub struct KeyCommandRow {
+    /// The words before the name of the key.
+    pub words: &'static [&'static str],
+    /// Its name in INFO commandstats and in ACL rules.
+    pub name: &'static str,
+    /// What is missing if a node refuses it.
+    pub if_refused: &'static str,
+}
+
+const fn row(words: &'static [&'static str], name: &'static str, if_refused: &'static str) -> KeyCommandRow {
+    KeyCommandRow { words, name, if_refused }
+}
+
+impl KeyCommand {
+    /// All commands, in the order of their ACL rules.
+    pub const ALL: [Self; 10] = [
+        Self::Type,
+        Self::ListLength,
+        Self::SetLength,
+        Self::SortedSetLength,
+        Self::HashLength,
+        Self::StreamLength,
+        Self::StreamGroups,
+        Self::OldestPending,
+        Self::Asking,
+        Self::NoTouch,
+    ];
+
+    /// The command's row in the table.
+    pub const fn definition(self) -> KeyCommandRow {
+        match self {
+            Self::Type => row(&["TYPE"], "type", "the key has no metrics"),
+            Self::ListLength => row(&["LLEN"], "llen", "a list has no length"),
+            Self::SetLength => row(&["SCARD"], "scard", "a set has no length"),
+            Self::SortedSetLength => row(&["ZCARD"], "zcard", "a sorted set has no length"),
+            Self::HashLength => row(&["HLEN"], "hlen", "a hash has no length"),
+            Self::StreamLength => row(&["XLEN"], "xlen", "a stream has no length"),
+            Self::StreamGroups => {
+                row(&["XINFO", "GROUPS"], "xinfo|groups", "the groups of a stream have no metrics")
+            }
+            Self::OldestPending => row(&["XPENDING"], "xpending", "pending entries have no age"),
+            Self::Asking => row(
+                &["ASKING"],
+                "asking",
+                "a key has no metrics while its slot migrates, and the reads of a second exporter count as requests",
+            ),
+            Self::NoTouch => row(
+                &["CLIENT", "NO-TOUCH", "ON"],
+                "client|no-touch",
+                "the reads can keep a key from being evicted",
+            ),
+        }
+    }
+
+    /// Whether it has a key as its argument. The server counts each such call as a hit or a miss.
+    pub fn reads_key(self) -> bool {
+        !matches!(self, Self::Asking | Self::NoTouch)
+    }
+
+    /// The command that returns the length of a key, by the reply to `TYPE`.
+    pub fn for_length_of(type_name: &str) -> Option<Self> {
+        match type_name {
+            "list" => Some(Self::ListLength),
+            "set" => Some(Self::SetLength),
+            "zset" => Some(Self::SortedSetLength),
+            "hash" => Some(Self::HashLength),
+            "stream" => Some(Self::StreamLength),
+            _ => None,
+        }
+    }
+
+    /// Whether its calls are counted in this line of INFO commandstats. Redis 6.2 has one line for all subcommands.
+    pub fn is_counted_as(self, line: &str) -> bool {
+        let name = self.definition().name;
+        name == line || name.split_once('|').is_some_and(|(command, _)| command == line)
+    }
+}
+
+/// One call of such a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyCall<'a> {
+    pub command: KeyCommand,
+    /// The name of the key; ignored if the command reads none.
+    pub key: &'a str,
+    /// The consumer group whose oldest pending entry is read.
+    pub group: Option<&'a str>,
+}
+
+impl<'a> KeyCall<'a> {
+    /// A call of a command that has no key.
+    pub fn without_key(command: KeyCommand) -> Self {
+        Self { command, key: "", group: None }
+    }
+
+    /// The command with its arguments.
+    pub fn list_words(self) -> impl Iterator<Item = &'a str> {
+        let command = self.command.definition().words.iter().copied();
+        let key = self.command.reads_key().then_some(self.key);
+        let first_pending = self.group.map(|group| [group, "-", "+", "1"]);
+        command.chain(key).chain(first_pending.into_iter().flatten())
+    }
+}

@@ -1,0 +1,73 @@
+//! The ACL rules that let the exporter read its watched keys, and no others.
+
+use super::key_commands::KeyCommand;
+use crate::model::control_characters::is_misleading;
+
+/// Which rules a server accepts.
+#[derive(Clone, Copy, Debug)]
+pub struct AclSupport {
+    /// `%R~`, which allows only reads of a key.
+    pub has_read_patterns: bool,
+    /// The command `CLIENT NO-TOUCH`.
+    pub has_no_touch: bool,
+}
+
+/// The server versions that accept different rules, oldest first.
+pub const ACL_SUPPORT: [(&str, AclSupport); 3] = [
+    ("Redis 6.2", AclSupport { has_read_patterns: false, has_no_touch: false }),
+    ("Redis 7.0", AclSupport { has_read_patterns: true, has_no_touch: false }),
+    ("Redis 7.2 and later, Valkey", AclSupport { has_read_patterns: true, has_no_touch: true }),
+];
+
+impl AclSupport {
+    /// The rules that allow the commands.
+    pub fn list_command_rules(self) -> Vec<String> {
+        let mut rules = Vec::new();
+        for command in KeyCommand::ALL {
+            if command != KeyCommand::NoTouch || self.has_no_touch {
+                rules.push(format!("+{}", command.definition().name));
+            }
+        }
+        rules
+    }
+
+    /// The rule that allows one key. It is one word for `redis-cli`, whatever the name is.
+    pub fn format_key_rule(self, name: &str) -> String {
+        let mut rule = String::from(if self.has_read_patterns { "%R~" } else { "~" });
+        for character in name.chars() {
+            if matches!(character, '*' | '?' | '[' | ']' | '\\') {
+                rule.extend(['\\', character]);
+            } else if is_unsafe_in_rule(character) {
+                // Each question mark stands for one byte.
+                rule += &"?".repeat(character.len_utf8());
+            } else {
+                rule.push(character);
+            }
+        }
+        rule
+    }
+}
+
+/// Servers refuse a pattern with a space. `CONFIG REWRITE` saves a quote without escaping it, and the server then does not start.
+fn is_unsafe_in_rule(character: char) -> bool {
+    character.is_whitespace() || is_misleading(character) || matches!(character, '"' | '\'')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rule_for_a_key_is_no_pattern_and_one_word() {
+        let (_, newest) = ACL_SUPPORT[2];
+        for (name, rule) in [
+            ("bull:{mail}:wait", "%R~bull:{mail}:wait"),
+            ("*", r"%R~\*"),
+            (r"a?[b]\", r"%R~a\?\[b\]\\"),
+            ("x +@all\n", "%R~x?+@all?"),
+            ("it's \"ü\"\u{202e}", "%R~it?s??ü????"),
+        ] {
+            assert_eq!(newest.format_key_rule(name), rule);
+        }
+    }
+}

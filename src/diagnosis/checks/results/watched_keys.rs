@@ -1,0 +1,160 @@
+//! Notes on watched keys that lack metrics, each with its remedy.
+
+use crate::checks::prelude::*;
+use crate::checks::{Note, format_redis_cli_cluster};
+use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::watched_keys::key_commands::KeyCommand;
+use rce_cluster::model::watched_keys::permissions::AclSupport;
+use rce_cluster::model::watched_keys::{
+    KeyContents, KeyRefusal, MAX_GROUPS, MAX_NAME_BYTES, StreamGroups, WatchedKey,
+};
+
+/// Keys that a note names, at most.
+const MAX_NAMED_KEYS: usize = 10;
+
+pub(super) fn note_watched_keys(context: &Context<'_>) -> Vec<Note> {
+    let keys = &context.view.watched_keys;
+    let notes =
+        [note_denials(context), note_missing_commands(keys), note_other_types(keys), note_groups(keys)];
+    notes.into_iter().flatten().collect()
+}
+
+/// The exporter's user lacks a permission for a command or a key.
+fn note_denials(context: &Context<'_>) -> Option<Note> {
+    let refused = Refused::find(&context.view.watched_keys, |refusal| refusal.is_denied)?;
+    let user = refused.refusals.iter().find_map(|refusal| refusal.user.as_deref());
+    let described =
+        user.map_or_else(|| "The exporter's user (USER below)".to_owned(), |it| format!("User {it}"));
+
+    let keys = format_count(refused.keys.len(), "watched key");
+    let summary = format!("{described} lacks permissions for {keys}. Add the permissions on every node.");
+    let shell_commands = Vec::from_iter(write_grant(context, user.unwrap_or("USER"), &refused.keys));
+    Some(Note { code: "watched_keys_denied", content: refused.describe(summary), shell_commands })
+}
+
+/// The command that adds the permissions on all nodes; on a managed service, the way of its provider.
+///
+/// A key gets a rule only if `TYPE` is denied for it, because a server refuses such a rule if the user may use all keys.
+fn write_grant(context: &Context<'_>, user: &str, keys: &[&WatchedKey]) -> Option<String> {
+    let view = context.view;
+    let node = view.members.iter().find(|member| member.is_up())?;
+    let is_everywhere = |feature| view.members.iter().all(|it| it.has_feature(feature) != Some(false));
+    let support = AclSupport {
+        has_read_patterns: is_everywhere(Feature::ReadPatterns),
+        has_no_touch: is_everywhere(Feature::NoTouch),
+    };
+
+    let mut rules = support.list_command_rules();
+    for key in keys {
+        if key.refusals.iter().any(|refusal| refusal.command == KeyCommand::Type) {
+            rules.push(support.format_key_rule(&key.name));
+        }
+    }
+
+    let rules = rules.iter().map(|rule| quote_for_shell(rule)).join(" ");
+    let command = format!("ACL SETUSER {} {rules}", quote_for_shell(user));
+    if view.facts.refuses_command(&command) {
+        return view.facts.replace_command(&command).map(|replacement| replacement.to_line());
+    }
+    Some(format_redis_cli_cluster(context, "call", node, &command))
+}
+
+/// The servers lack a command. Those without `ASKING` or `CLIENT NO-TOUCH` have no remedy, and still give all metrics.
+fn note_missing_commands(keys: &[WatchedKey]) -> Option<Note> {
+    let refused = Refused::find(keys, |refusal| !refusal.is_denied && refusal.command.reads_key())?;
+    let summary = format!(
+        "The servers lack a command for {}. Enable the command if it was renamed, or remove the keys from watched_keys.",
+        format_count(refused.keys.len(), "watched key")
+    );
+    Some(Note {
+        code: "watched_keys_unsupported",
+        content: refused.describe(summary),
+        shell_commands: Vec::new(),
+    })
+}
+
+fn note_other_types(keys: &[WatchedKey]) -> Option<Note> {
+    let mut described = Vec::new();
+    for key in keys {
+        if let KeyContents::OtherType(type_name) = &key.contents {
+            described.push(format!("{} ({:.40})", format_name(key), replace_control_characters(type_name)));
+        }
+    }
+
+    let count = format_count_with(described.len(), "watched key is", "watched keys are");
+    let summary = format!(
+        "{count} no list, stream, set, sorted set or hash. Such a key has no length: remove it from watched_keys."
+    );
+    build_note("watched_keys_of_other_type", summary, &described)
+}
+
+fn note_groups(keys: &[WatchedKey]) -> Option<Note> {
+    let mut described = Vec::new();
+    for key in keys {
+        let left_out = match key.groups() {
+            Some(StreamGroups::TooMany) => "all".to_owned(),
+            Some(StreamGroups::Listed { count, exported }) if *count > exported.len() => {
+                format!("{} of {count}", count - exported.len())
+            }
+            _ => continue,
+        };
+        described.push(format!("{} ({left_out})", format_name(key)));
+    }
+
+    let count = format_count_with(described.len(), "watched stream has", "watched streams have");
+    let summary = format!(
+        "{count} consumer groups without metrics. Only {MAX_GROUPS} groups of a stream get metrics, and each needs a name of at \
+         most {MAX_NAME_BYTES} bytes in UTF-8. Remove unused groups with XGROUP DESTROY."
+    );
+    build_note("stream_groups_left_out", summary, &described)
+}
+
+/// A note about the `described` keys; `None` if there are none.
+fn build_note(code: &'static str, summary: String, described: &[String]) -> Option<Note> {
+    if described.is_empty() {
+        return None;
+    }
+
+    let content = build_content(summary, described);
+    Some(Note { code, content, shell_commands: Vec::new() })
+}
+
+fn build_content(summary: String, described: &[String]) -> Finding {
+    Finding::new(Subject::cluster(), summary).with_evidence("keys", join_first(described, MAX_NAMED_KEYS))
+}
+
+/// The name of a key in quotes, with escapes for what cannot be seen.
+fn format_name(key: &WatchedKey) -> String {
+    format!("{:?}", key.name)
+}
+
+/// Some refusals, and the keys that have them.
+struct Refused<'a> {
+    keys: Vec<&'a WatchedKey>,
+    refusals: Vec<&'a KeyRefusal>,
+}
+
+impl<'a> Refused<'a> {
+    /// `None` if no key has such a refusal.
+    fn find(all: &'a [WatchedKey], is_meant: fn(&KeyRefusal) -> bool) -> Option<Self> {
+        let keys = Vec::from_iter(all.iter().filter(|key| key.refusals.iter().any(is_meant)));
+        if keys.is_empty() {
+            return None;
+        }
+
+        let refusals = keys.iter().flat_map(|key| &key.refusals).filter(|refusal| is_meant(refusal));
+        Some(Self { refusals: refusals.collect(), keys })
+    }
+
+    /// The content of a note, with the keys and with what each refused command costs.
+    fn describe(&self, summary: String) -> Finding {
+        let is_refused = |command: &KeyCommand| self.refusals.iter().any(|it| it.command == *command);
+        let rows = KeyCommand::ALL.into_iter().filter(is_refused).map(KeyCommand::definition);
+        let effects = rows.map(|row| (row.words.iter().take(2).join(" "), row.if_refused));
+
+        let names = Vec::from_iter(self.keys.iter().map(|key| format_name(key)));
+        build_content(summary, &names).with_map("effects", effects)
+    }
+}

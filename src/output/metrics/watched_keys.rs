@@ -1,0 +1,79 @@
+//! Metrics of the keys that the configuration lists under `watched_keys`.
+
+use super::SampleSource::ClusterBy;
+use super::{EmitSample, Metric, SampleValue};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::watched_keys::{ConsumerGroup, StreamGroups};
+
+pub(super) static METRICS: &[Metric] = &[
+    Metric::gauge(
+        "key_length",
+        "Entries of a watched list, stream, set, sorted set or hash; 0 if the key does not exist",
+        ClusterBy(&["key"], emit_lengths),
+    ),
+    Metric::gauge(
+        "stream_groups",
+        "Consumer groups of a watched stream (XINFO GROUPS)",
+        ClusterBy(&["key"], emit_group_counts),
+    ),
+    Metric::gauge(
+        "stream_group_lag_entries",
+        "Entries that the group has not read; absent if the server does not know, as before Redis 7.0 (XINFO GROUPS lag)",
+        ClusterBy(&["key", "group"], |result, emit| {
+            emit_groups(result, |group| group.lag.map(SampleValue::from), emit);
+        }),
+    ),
+    Metric::gauge(
+        "stream_group_pending_entries",
+        "Entries that the group has read and not acknowledged (XINFO GROUPS pending)",
+        ClusterBy(&["key", "group"], |result, emit| {
+            emit_groups(result, |group| group.pending.map(SampleValue::from), emit);
+        }),
+    ),
+    Metric::gauge(
+        "stream_group_oldest_pending_age_seconds",
+        "Time since the oldest pending entry was added; 0 if none is pending, absent if its id is no time (XPENDING)",
+        ClusterBy(&["key", "group"], |result, emit| {
+            emit_groups(result, |group| group.oldest_pending_age.map(SampleValue::from), emit);
+        }),
+    ),
+    Metric::gauge(
+        "stream_group_consumers",
+        "Consumers of the group, also those that have disconnected (XINFO GROUPS consumers)",
+        ClusterBy(&["key", "group"], |result, emit| {
+            emit_groups(result, |group| group.consumers.map(SampleValue::from), emit);
+        }),
+    ),
+];
+
+fn emit_lengths(result: &PollResult, emit: &mut EmitSample<'_>) {
+    for key in &result.view.watched_keys {
+        if let Some(length) = key.length() {
+            emit(&[("key", &key.name)], length.into());
+        }
+    }
+}
+
+fn emit_group_counts(result: &PollResult, emit: &mut EmitSample<'_>) {
+    for key in &result.view.watched_keys {
+        if let Some(StreamGroups::Listed { count, .. }) = key.groups() {
+            emit(&[("key", &key.name)], (*count).into());
+        }
+    }
+}
+
+/// Emits one value of each consumer group.
+fn emit_groups(
+    result: &PollResult,
+    read: fn(&ConsumerGroup) -> Option<SampleValue>,
+    emit: &mut EmitSample<'_>,
+) {
+    for key in &result.view.watched_keys {
+        let Some(StreamGroups::Listed { exported, .. }) = key.groups() else { continue };
+        for group in exported {
+            if let Some(value) = read(group) {
+                emit(&[("key", &key.name), ("group", &group.name)], value);
+            }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! The key `watched_keys` in the configuration, and in the files of `export`.
+
+use std::fs;
+use std::process::Command;
+
+use rce_cluster::model::control_characters::escape_in_json;
+use redis_cluster_exporter::config::{Config, Sources, load};
+use serde_json::{Value, json};
+use tempfile::tempdir;
+
+fn write_config(keys: &Value) -> String {
+    let config = json!({"clusters": [{"name": "shop", "seeds": ["127.0.0.1:1"], "watched_keys": keys}]});
+    escape_in_json(&config.to_string())
+}
+
+fn load_keys(keys: &Value) -> Result<Config, String> {
+    let directory = tempdir().unwrap();
+    let file = directory.path().join("config.yaml");
+    fs::write(&file, write_config(keys)).unwrap();
+    load(&Sources { file: Some(file), ..Sources::default() }).map_err(|errors| errors.to_string())
+}
+
+fn list_keys(config: &Config) -> Vec<&str> {
+    config.clusters[0].service.watched_keys.iter().map(|key| &**key).collect()
+}
+
+#[test]
+fn names_stay_as_they_are_written_and_count_once() {
+    let config = load_keys(&json!(["a,b", " c ", "007", "a,b"])).unwrap();
+    assert_eq!(list_keys(&config), ["a,b", " c ", "007"]);
+    assert!(config.warnings.is_empty());
+
+    assert_eq!(list_keys(&load_keys(&json!("celery, orders")).unwrap()), ["celery", "orders"]);
+    assert!(load_keys(&json!(["bull:*"])).unwrap().warnings[0].contains("never a pattern"));
+}
+
+#[test]
+fn names_past_the_limits_are_refused() {
+    let numbered = |count| json!(Vec::from_iter((0..count).map(|number| format!("key:{number}"))));
+    assert!(load_keys(&numbered(1000)).is_ok() && load_keys(&json!(["x".repeat(255)])).is_ok());
+
+    for (keys, message) in [
+        (numbered(1001), "found 1001 keys, wanted at most 1000"),
+        (json!(["a", "x".repeat(256)]), "watched_keys[1]: found 256 bytes, wanted 1 to 255"),
+        (json!([""]), "found 0 bytes"),
+        (json!([7]), "quote it"),
+    ] {
+        let error = load_keys(&keys).unwrap_err();
+        assert!(error.contains(message), "{error}");
+    }
+}
+
+#[test]
+fn export_writes_the_keys_and_their_permissions() {
+    let keys = ["bull:{mail}:wait", "a* \u{6}\u{7f}\u{85}\u{2028}"];
+    let directory = tempdir().unwrap();
+    fs::write(directory.path().join("own.yaml"), write_config(&json!(keys))).unwrap();
+
+    let mut export = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+    export.args(["export", "out", "--config.file", "own.yaml"]).current_dir(&directory);
+    assert!(export.output().unwrap().status.success());
+
+    let out = directory.path().join("out");
+    let exported = load(&Sources { file: Some(out.join("config.yaml")), ..Sources::default() }).unwrap();
+    assert_eq!(list_keys(&exported), keys);
+
+    let acl = fs::read_to_string(out.join("acl.txt")).unwrap();
+    assert!(acl.ends_with("+asking +client|no-touch %R~bull:{mail}:wait %R~a\\*????????\n"), "{acl}");
+}

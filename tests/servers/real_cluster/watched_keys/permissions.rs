@@ -1,0 +1,82 @@
+//! The permissions that `access` and the note print allow the watched keys, and nothing else.
+
+use serde_json::json;
+
+use super::{LENGTH, PENDING, find_length, list_notes, run_with_config, set_slow_interval, write_config};
+use crate::common::exporter::Exporter;
+use crate::common::real_servers::{Cluster, available, cli, cli_program, server};
+use crate::common::streams::fill_stream;
+use crate::common::tools::run;
+use crate::real_cluster::denied_settings::{create_user, seed};
+
+const KEYS: [&str; 3] = ["orders", "a*", "it's $(x) \"y\"\n+@all"];
+
+#[test]
+fn user_of_access_reads_only_the_lengths_of_these_keys() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(1, 0).boot();
+    let node = cluster.primary(0);
+    fill_stream(&cluster, node, "orders");
+    create_user(&cluster, true);
+    let config = write_config(&seed(&cluster), &KEYS);
+
+    let (_, page) = run_with_config(&config, &["access"]);
+    let lines = page.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor +type"));
+    let mut commands = lines.map(|line| Vec::from_iter(line.split(' ')));
+    assert!(commands.any(|words| cluster.cli(node, &words) == "OK"));
+
+    // The saved user must not keep the server from starting.
+    assert_eq!(cluster.cli(node, &["CONFIG", "REWRITE"]), "OK");
+    assert_eq!(cluster.cli(node, &["SAVE"]), "OK");
+    cluster.kill(node);
+    cluster.start(node);
+
+    let samples =
+        Exporter::with_file(&config).until("all keys are read", |it| it.all(LENGTH, &[]).count() == 3);
+    assert_eq!(samples.value(PENDING, &[]), 10.0);
+    assert_eq!(list_notes(&config), [json!(null); 0]);
+    for words in [
+        &["TYPE", "ab"][..],
+        &["XRANGE", "orders", "-", "+"],
+        &["XINFO", "STREAM", "orders"],
+        &["DEL", "orders"],
+    ] {
+        let reply = cli(node, Some("pw"), &[&["--user", "monitor"], words].concat());
+        assert!(reply.contains("NOPERM"), "{words:?}: {reply}");
+    }
+}
+
+#[test]
+fn missing_permission_is_a_note_whose_commands_add_it() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 1).boot();
+    fill_stream(&cluster, cluster.primary(0), "orders");
+    create_user(&cluster, true);
+    cluster.all(&["ACL", "SETUSER", "monitor", "+type", "+xlen", "~orders"]);
+    let config = write_config(&seed(&cluster), &KEYS);
+    let exporter = Exporter::with_file(&set_slow_interval(&config, "5s"));
+
+    let samples = exporter.until("the allowed key is read", |it| find_length(it, "orders") == Some(30.0));
+    assert_eq!((samples.all(LENGTH, &[]).count(), samples.all(PENDING, &[]).count()), (1, 0));
+    exporter.fresh();
+    let samples = exporter.fresh();
+    assert_eq!(samples.value("rediscluster_nodes_reachable", &[]), 6.0);
+    assert_eq!(samples.sum("rediscluster_node_requests_failed_total", &[]), 0.0);
+
+    let notes = list_notes(&config);
+    assert_eq!(notes.len(), 1, "{notes:#?}");
+    assert_eq!(notes[0]["note"], "watched_keys_denied");
+    for command in notes[0]["commands"].as_array().unwrap() {
+        let command = command.as_str().unwrap().replacen("redis-cli", &cli_program(), 1);
+        run("sh", &["-c", &command.replacen(" USER ", " monitor ", 1)]);
+    }
+
+    exporter.until("the running exporter reads all keys", |samples| {
+        samples.all(LENGTH, &[]).count() == 3 && samples.find(PENDING, &[]) == Some(10.0)
+    });
+    assert_eq!(list_notes(&config), [json!(null); 0]);
+}
