@@ -22,6 +22,7 @@ mod links_and_commands;
 mod log_messages;
 mod mixin;
 mod module_dependencies;
+mod queue_rules;
 mod readability;
 mod redis_exporter_migration;
 mod runbooks;
