@@ -132,6 +132,18 @@ groups:
         expr: max by (redis_cluster, instance) (label_replace(max without (instance) (rediscluster_node_replication_offset_bytes and rediscluster_node_replication_link_up), "instance", "$1", "redis_node", "(.+)"))
       - record: redis_instance_info
         expr: max by (redis_cluster, instance, role, redis_version, redis_mode, tcp_port) (label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(max without (instance) (rediscluster_node_info), "instance", "$1", "redis_node", "(.+)"), "role", "master", "role", "primary"), "role", "slave", "role", "replica"), "redis_version", "$1", "version", "(.+)"), "redis_mode", "cluster", "redis_node", ".+"), "tcp_port", "$1", "redis_node", ".+:([0-9]+)"))
+      - record: redis_key_size
+        expr: max by (redis_cluster, db, key) (label_replace(rediscluster_key_length, "db", "db0", "key", "(?s).+"))
+      - record: redis_stream_length
+        expr: max by (redis_cluster, db, stream) (label_replace(label_replace(rediscluster_key_length and rediscluster_stream_groups, "db", "db0", "key", "(?s).+"), "stream", "$1", "key", "(?s)(.+)"))
+      - record: redis_stream_groups
+        expr: max by (redis_cluster, db, stream) (label_replace(label_replace(rediscluster_stream_groups, "db", "db0", "key", "(?s).+"), "stream", "$1", "key", "(?s)(.+)"))
+      - record: redis_stream_group_lag
+        expr: max by (redis_cluster, db, stream, group) (label_replace(label_replace(rediscluster_stream_group_lag_entries, "db", "db0", "key", "(?s).+"), "stream", "$1", "key", "(?s)(.+)"))
+      - record: redis_stream_group_messages_pending
+        expr: max by (redis_cluster, db, stream, group) (label_replace(label_replace(rediscluster_stream_group_pending_entries, "db", "db0", "key", "(?s).+"), "stream", "$1", "key", "(?s)(.+)"))
+      - record: redis_stream_group_consumers
+        expr: max by (redis_cluster, db, stream, group) (label_replace(label_replace(rediscluster_stream_group_consumers, "db", "db0", "key", "(?s).+"), "stream", "$1", "key", "(?s)(.+)"))
       - record: redis_cluster_slots_pfail
         expr: max by (redis_cluster) (clamp_min(16384 - sum without (reason) (rediscluster_slots_uncovered{reason=~"unassigned|owner_failed"}) - sum without (redis_node) (last_over_time(rediscluster_node_slots_owned[1h]) * (rediscluster_node_suspected_by == bool 0)), 0) * (max without (redis_node) (rediscluster_node_suspected_by) > bool 0))
   # As often as the exporter reads them (poll.slow_interval): irate() of a value that is recorded twice is 0.

@@ -10,6 +10,7 @@ use crate::common::exporter::Exporter;
 use crate::common::golden::golden;
 use crate::common::prometheus::{Prometheus, get};
 use crate::common::real_servers::{Cluster, available, await_that, end, free_port};
+use crate::common::streams::fill_stream;
 use crate::common::tools::run;
 use counterparts::{ALERTS, METRICS, Metric, OTHER_METRICS};
 use itertools::Itertools;
@@ -21,6 +22,9 @@ use serde_json::{Value, json};
 
 const RULES: &str = "alerts/migration/redis-exporter.rules.yml";
 const GUIDE: &str = "docs/reference/redis-exporter.md";
+
+/// A key of the first shard.
+const STREAM: &str = "orders:{b}";
 
 const RULES_HEAD: &str = "\
 # Records metrics of redis-cluster-exporter under the names of redis_exporter, so that existing dashboards and alerts go on
@@ -52,6 +56,7 @@ impl Metric {
             names.push(label[0]);
             query = format!("label_replace({query}, \"{}\")", label.join("\", \""));
         }
+        names.extend(self.kept_labels);
         format!("max by ({}) ({query})", names.iter().dedup().join(", "))
     }
 }
@@ -187,6 +192,7 @@ impl RedisExporter {
         let address = format!("127.0.0.1:{}", free_port());
         let mut command = Command::new("prometheus-redis-exporter");
         command.args(["-redis.addr", node, "-web.listen-address", &address, "-include-system-metrics"]);
+        command.args(["-check-single-keys", STREAM, "-check-single-streams", STREAM]);
         let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let this = Self { child, address };
         await_that("redis_exporter replies", || this.scrape().contains("redis_up 1"));
@@ -237,7 +243,12 @@ fn recorded_values_are_those_of_redis_exporter() {
     let cluster = Cluster::of(3, 1).boot();
     let (primary, replica) = (cluster.primary(0), cluster.replica(0));
     use_keys(&cluster, primary);
-    let yaml = format!("clusters: [{{name: e2e, seeds: ['{primary}'], command_stats: true}}]\n");
+    fill_stream(&cluster, primary, STREAM);
+    // With watched keys, hits and misses leave out the reads of the exporter. So these keys have an entry of their own.
+    let yaml = format!(
+        "clusters: [{{name: e2e, seeds: ['{primary}'], command_stats: true}}, \
+         {{name: keys, seeds: ['{primary}'], watched_keys: ['{STREAM}']}}]\n"
+    );
     let exporter = Exporter::with_file_and(&yaml, &["--poll.interval", "1s", "--poll.timeout", "900ms"]);
     let prometheus = Prometheus::with_rules(
         &[("ours", &exporter.address)],
@@ -246,13 +257,22 @@ fn recorded_values_are_those_of_redis_exporter() {
     for (node, role) in [(primary, "role=\"master\""), (replica, "role=\"slave\"")] {
         let theirs = RedisExporter::start(node);
         for metric in &METRICS {
+            // A replica redirects the reads of redis_exporter.
+            let is_of_keys =
+                metric.name.starts_with("redis_key_") || metric.name.starts_with("redis_stream_");
+            if is_of_keys && node == replica {
+                continue;
+            }
+
             let label = metric.labels.first().map(|label| match label[0] {
                 "cmd" => "cmd=\"get\"",
                 "db" => "db=\"db0\"",
                 _ => role,
             });
-            let mut matchers =
-                if metric.is_of_nodes() { format!("instance=\"{node}\"") } else { String::new() };
+            let mut matchers = format!("redis_cluster=\"{}\"", if is_of_keys { "keys" } else { "e2e" });
+            if metric.is_of_nodes() {
+                matchers += &format!(",instance=\"{node}\"");
+            }
             if let Some(label) = label {
                 matchers += &format!(",{label}");
             }

@@ -10,6 +10,14 @@ pub(crate) struct Metric {
     pub(crate) query: &'static str,
     /// The labels by which the metric is divided.
     pub(crate) labels: &'static [Label],
+    /// Further labels, which have the same name here.
+    pub(crate) kept_labels: &'static [&'static str],
+}
+
+impl Metric {
+    const fn keeping(self, kept_labels: &'static [&'static str]) -> Self {
+        Self { kept_labels, ..self }
+    }
 }
 
 /// How a label of redis_exporter is made, as `label_replace` takes it: name, value, label here, pattern for its value.
@@ -17,6 +25,10 @@ pub(crate) type Label = [&'static str; 4];
 
 const COMMAND: &[Label] = &[["cmd", "$1", "command", "(.+)"]];
 const DATABASE: &[Label] = &[["db", "db$1", "db", "(.+)"]];
+const DATABASE_0: Label = ["db", "db0", "key", "(?s).+"];
+const STREAM_NAME: Label = ["stream", "$1", "key", "(?s)(.+)"];
+const KEY: &[Label] = &[DATABASE_0];
+const STREAM: &[Label] = &[DATABASE_0, STREAM_NAME];
 const INSTANCE: &[Label] = &[
     ["role", "master", "role", "primary"],
     ["role", "slave", "role", "replica"],
@@ -30,11 +42,11 @@ const fn metric(name: &'static str, query: &'static str) -> Metric {
 }
 
 const fn divided(name: &'static str, query: &'static str, labels: &'static [Label]) -> Metric {
-    Metric { name, query, labels }
+    Metric { name, query, labels, kept_labels: &[] }
 }
 
 /// The metrics of its dashboards and alerts, and of Redis Cluster.
-pub(crate) const METRICS: [Metric; 67] = [
+pub(crate) const METRICS: [Metric; 73] = [
     metric("redis_up", "rediscluster_node_up"),
     metric("redis_uptime_in_seconds", "rediscluster_node_uptime_seconds"),
     metric("redis_cluster_state", "rediscluster_node_cluster_state_ok"),
@@ -120,6 +132,14 @@ pub(crate) const METRICS: [Metric; 67] = [
     divided("redis_commands_failed_calls_total", "rediscluster_node_command_failed_total", COMMAND),
     divided("redis_commands_rejected_calls_total", "rediscluster_node_command_rejected_total", COMMAND),
     divided("redis_instance_info", "rediscluster_node_info", INSTANCE),
+    divided("redis_key_size", "rediscluster_key_length", KEY).keeping(&["key"]),
+    divided("redis_stream_length", "rediscluster_key_length and rediscluster_stream_groups", STREAM),
+    divided("redis_stream_groups", "rediscluster_stream_groups", STREAM),
+    divided("redis_stream_group_lag", "rediscluster_stream_group_lag_entries", STREAM).keeping(&["group"]),
+    divided("redis_stream_group_messages_pending", "rediscluster_stream_group_pending_entries", STREAM)
+        .keeping(&["group"]),
+    divided("redis_stream_group_consumers", "rediscluster_stream_group_consumers", STREAM)
+        .keeping(&["group"]),
     // A node that hangs does not report its slots, so they are what remains after those of all other nodes.
     metric(
         "redis_cluster_slots_pfail",
