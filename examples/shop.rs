@@ -1,4 +1,5 @@
-//! The application of the demo: a shop that reads products and writes sessions on every shard, as the user `shop`.
+//! The application of the demo: a shop that reads products and writes sessions on every shard, as the user `shop`. It also has
+//! a queue of mails and a stream of orders, each with a worker.
 //!
 //! `shop FAULT_DIRECTORY SEED…` runs until it is ended. While the directory has a file `hot-key`, a sale runs a script on one key
 //! as fast as the server can. While it has a file `slow-command`, a report blocks a primary for two seconds at a time.
@@ -26,6 +27,11 @@ const PRODUCT_BYTES: usize = 1000;
 const SALE_CLIENTS: usize = 4;
 const SALE_BATCH: usize = 20;
 
+/// The keys that the exporter of the demo watches, and the consumer group of the stream.
+const MAILS: &str = "mails";
+const ORDERS: &str = "orders";
+const SHIPPING: &str = "shipping";
+
 const RANKING: &str = "sale:{b}:ranking";
 const RANKING_SCRIPT: &str = "local sum, all = 0, redis.call('ZRANGE', KEYS[1], 0, -1) \
     for _ = 1, 20 do for _, product in ipairs(all) do sum = sum + product end end return sum";
@@ -46,6 +52,8 @@ fn main() {
         for _ in 0..SALE_CLIENTS {
             threads.spawn(|| run_sale(SlotClient::new("shop-sale", &seeds), &faults.join("hot-key")));
         }
+        threads.spawn(|| run_mail_queue(SlotClient::new("shop-mail", &seeds)));
+        threads.spawn(|| run_order_stream(SlotClient::new("shop-orders", &seeds)));
         threads.spawn(|| run_reports(SlotClient::new("shop-report", &seeds), &faults.join("slow-command")));
     });
 }
@@ -68,6 +76,36 @@ fn serve_customers(mut client: SlotClient<'_>, tag: &str) {
         client.send(&visit);
         let wave = (started.elapsed().as_secs_f64() / 300.0 * std::f64::consts::TAU).sin();
         sleep(Duration::from_secs_f64(0.1 / (1.0 + 0.2 * wave)));
+    }
+}
+
+/// Queues a newsletter of 60 mails every 40 seconds, and sends two mails a second. So the queue is empty for a quarter of the time.
+fn run_mail_queue(mut client: SlotClient<'_>) {
+    for tick in 0_u64.. {
+        let mut commands = pipe();
+        if tick % 80 == 0 {
+            commands.rpush(MAILS, Vec::from_iter(0..60));
+        }
+        commands.lpop(MAILS, None);
+        client.send(&commands);
+        sleep(Duration::from_millis(500));
+    }
+}
+
+/// Adds two orders a second. Every ten seconds, a worker acknowledges the orders that it has read, and reads the new ones.
+fn run_order_stream(mut client: SlotClient<'_>) {
+    const SHIP_SCRIPT: &str = "if #redis.call('XINFO', 'GROUPS', KEYS[1]) == 0 then redis.call('XGROUP', 'CREATE', KEYS[1], ARGV[1], 0) end \
+        for _, entry in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 1000)) do redis.call('XACK', KEYS[1], ARGV[1], entry[1]) end";
+
+    for tick in 0_u64.. {
+        let mut commands = pipe();
+        commands.cmd("XADD").arg(&[ORDERS, "MAXLEN", "200", "*", "product"]).arg(random_range(0..PRODUCTS));
+        if tick % 20 == 0 {
+            commands.cmd("EVAL").arg(SHIP_SCRIPT).arg(1).arg(&[ORDERS, SHIPPING]);
+            commands.cmd("XREADGROUP").arg(&["GROUP", SHIPPING, "worker-1", "STREAMS", ORDERS, ">"]);
+        }
+        client.send(&commands);
+        sleep(Duration::from_millis(500));
     }
 }
 
