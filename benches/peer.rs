@@ -8,6 +8,7 @@
 //!
 //! `cargo bench --bench peer` takes half an hour; with `UPDATE=1` it writes its tables to `docs/development/benchmarks.md`. `--
 //! --rounds 1` takes a third of that, `-- --nodes 30` measures one size, and `-- --short` takes a minute with six nodes.
+//! `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
 //! `RCE_PEER` names redis_exporter;
 //! otherwise the programs `redis_exporter` and `prometheus-redis-exporter` (the name in Debian) are tried.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
@@ -37,6 +38,7 @@ mod peer {
     pub(crate) mod load;
     pub(crate) mod pass;
     pub(crate) mod tables;
+    pub(crate) mod watched_keys;
 }
 
 use std::thread::sleep;
@@ -45,7 +47,7 @@ use std::time::Duration;
 use common::real_servers::{Cluster, available, server};
 use measure::servers::Servers;
 use peer::pass::{MeasuredProgram, PassCost};
-use peer::{hang, load, tables};
+use peer::{hang, load, tables, watched_keys};
 use redis_cluster_exporter::run::open_files_limit::raise_limit;
 
 /// Number of primaries, which is also that of replicas, and passes in a round.
@@ -64,6 +66,11 @@ fn main() {
     if !available(&server()) {
         return;
     }
+    if let Some(passes) = number_after("--watched-keys") {
+        watched_keys::measure(passes as u32);
+        return;
+    }
+
     let program = find_redis_exporter();
     if program.is_none() {
         println!("redis_exporter is not installed, and RCE_PEER is not set: measures only this exporter");

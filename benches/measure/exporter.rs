@@ -36,9 +36,18 @@ pub(crate) fn start(clusters: &[(String, String)], pace: Pace) -> Daemon {
     start_command(Command::new(program()), clusters, pace)
 }
 
-/// The same with another command, to which the flags of the exporter are added.
-pub(crate) fn start_command(mut command: Command, clusters: &[(String, String)], pace: Pace) -> Daemon {
-    let config = config(clusters, pace);
+/// The same with keys that the last cluster watches.
+pub(crate) fn start_with_keys(clusters: &[(String, String)], pace: Pace, keys: &[String]) -> Daemon {
+    let config = config(clusters, pace) + &format!("    watched_keys: {keys:?}\n");
+    start_with_config(Command::new(program()), &config)
+}
+
+/// The same as [`start`] with another command, to which the flags of the exporter are added.
+pub(crate) fn start_command(command: Command, clusters: &[(String, String)], pace: Pace) -> Daemon {
+    start_with_config(command, &config(clusters, pace))
+}
+
+fn start_with_config(mut command: Command, config: &str) -> Daemon {
     let command = |dir: &tempfile::TempDir, address: &str| {
         let file = dir.path().join("config.yaml");
         fs::write(&file, config).expect("a file");
