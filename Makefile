@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair scenarios campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair scenarios campaign soak chaos kills managed witness follower incidents healthy-day queues fuzz screenshots release
 
 main_targets = demo demo-fault demo-heal test test-all test-core build deb fmt docs
 
@@ -136,6 +136,7 @@ maintenance: ## restart and rebalance real clusters by plan, and stop nodes that
 	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restarts -- --include-ignored --test-threads 2
 
 redis_6_2 = $(abspath $(or $(CARGO_TARGET_DIR),target)/redis-6.2)
+get_redis_6_2 = [ -d $(redis_6_2) ] || micromamba create --yes --quiet --prefix $(redis_6_2) --channel conda-forge redis-server=6.2
 
 repair: ## test each operation of `repair` with killed, frozen and black-holed nodes, on Redis 7.0, Redis 8.6 and Valkey 9; four on Redis 6.2
 	@scripts/setup
@@ -144,5 +145,16 @@ repair: ## test each operation of `repair` with killed, frozen and black-holed n
 	  RCE_SERVER=$$(scripts/servers path $$server) RCE_CLI=$$(scripts/servers path $$server cli) REPAIR=full \
 	    $(CARGO) test --locked --test servers -- repair:: --test-threads 4 $$([ $$server != valkey-9 ] || echo --include-ignored wrong_port_for_clients) || exit; \
 	done
-	[ -d $(redis_6_2) ] || micromamba create --yes --quiet --prefix $(redis_6_2) --channel conda-forge redis-server=6.2
+	$(get_redis_6_2)
 	RCE_SERVER=$(redis_6_2)/bin/redis-server RCE_CLI=$(redis_6_2)/bin/redis-cli $(CARGO) test --locked --test servers work_on_every_server
+
+compare_queues = $(or $(CARGO_TARGET_DIR),target)/tools/bin/python -B tests/witness/queues.py $(program)
+
+queues: $(if $(PROGRAM),,build) ## compare the metrics of watched keys with BullMQ, redis-py and redis_exporter, on Redis 6.2, Redis 8.6 and Valkey 9
+	@scripts/setup
+	@scripts/setup healthy-day
+	$(get_redis_6_2)
+	REDIS_SERVER=$(redis_6_2)/bin/redis-server REDIS_CLI=$(redis_6_2)/bin/redis-cli $(compare_queues)
+	for server in redis-8.6 valkey-9; do \
+	  REDIS_SERVER=$$(scripts/servers path $$server) REDIS_CLI=$$(scripts/servers path $$server cli) $(compare_queues) || exit; \
+	done
