@@ -86,7 +86,8 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
     let mut rates = match &growth.commands {
         Some(commands) => {
             let scripts = Vec::from_iter(commands.iter().filter(|calls| calls.name.is_script()));
-            Attribution { growth, commands, scripts, usual, all_errors, redirects, wrong_logins }
+            let failing = Vec::from_iter(commands.iter().filter(|calls| calls.failed + calls.rejected > 0.0));
+            Attribution { growth, commands, scripts, failing, usual, all_errors, redirects, wrong_logins }
                 .measure(&mut errors)
         }
         None => measure_without_commands(growth, wrong_logins, &mut errors),
@@ -133,6 +134,8 @@ struct Attribution<'a> {
     commands: &'a [Calls<'a>],
     /// Those of the commands that run a script or function.
     scripts: Vec<&'a Calls<'a>>,
+    /// Those of the commands that had errors. They are usually few.
+    failing: Vec<&'a Calls<'a>>,
     usual: &'a BTreeMap<CommandName, f32>,
     all_errors: f64,
     redirects: f64,
@@ -163,7 +166,7 @@ impl Attribution<'_> {
         let in_failed_scripts = (failed_scripts + self.growth.in_ignored_scripts)
             .clamp(0.0, possibly_in_scripts)
             .max(self.growth.in_ignored_scripts);
-        let by_command: f64 = self.commands.iter().map(|calls| calls.failed + calls.rejected).sum();
+        let by_command: f64 = self.failing.iter().map(|calls| calls.failed + calls.rejected).sum();
         let mut unknown = (self.all_errors - by_command + in_failed_scripts).clamp(0.0, errors.sum(&["ERR"]));
 
         self.take_errors_of_overhead(errors);
@@ -235,22 +238,26 @@ impl Attribution<'_> {
         self.commands.iter().filter(|calls| calls.name.kind() == kind).map(count).sum()
     }
 
+    fn sum_failing(&self, kind: CommandKind, count: fn(&Calls<'_>) -> f64) -> f64 {
+        self.failing.iter().copied().filter(|calls| calls.name.kind() == kind).map(count).sum()
+    }
+
     fn sum_scripts(&self, count: fn(&Calls<'_>) -> f64) -> f64 {
         self.scripts.iter().copied().map(count).sum()
     }
 
     fn take_errors_of_overhead(&self, errors: &mut Errors) {
         errors.take(
-            self.sum(CommandKind::Login, |calls| calls.failed + calls.rejected) - self.wrong_logins,
+            self.sum_failing(CommandKind::Login, |calls| calls.failed + calls.rejected) - self.wrong_logins,
             &CODES_OF_LOGINS,
         );
-        errors.take(self.sum(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
-        let rejected = self.sum(CommandKind::Overhead, |calls| calls.rejected);
+        errors.take(self.sum_failing(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
+        let rejected = self.sum_failing(CommandKind::Overhead, |calls| calls.rejected);
         errors.take(rejected - count_rejected_copies(self.growth), &CODES_OF_REJECTED_OVERHEAD);
 
         // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
         // times. So only as many denials count as requests were rejected. EXEC fails if a permission was removed after MULTI.
-        let requests = self.commands.iter().filter(|calls| calls.name.is_request());
+        let requests = self.failing.iter().filter(|calls| calls.name.is_request());
         let rejected: f64 = requests.clone().map(|calls| calls.rejected).sum();
         let failed: f64 = requests.filter(|calls| &**calls.name == "exec").map(|calls| calls.failed).sum();
         errors.take(errors.sum(&[NOPERM]) - (rejected - self.redirects).max(0.0) - failed, &[NOPERM]);
@@ -273,7 +280,7 @@ impl Attribution<'_> {
 
     /// The errors of requests that may have come from a script.
     fn count_errors_possibly_in_scripts(&self) -> f64 {
-        let callable = self.commands.iter().filter(|calls| self.may_be_in_scripts(calls));
+        let callable = self.failing.iter().filter(|calls| self.may_be_in_scripts(calls));
         let (failed, rejected) =
             callable.fold((0.0, 0.0), |sum, calls| (sum.0 + calls.failed, sum.1 + calls.rejected));
         failed + (rejected - self.redirects).max(0.0)

@@ -31,6 +31,18 @@ pub struct CallCounts([u64; 4]);
 impl CallCounts {
     /// Parses `calls=1,usec=2,…`. It reads bytes, because a poll can have 60 such lines for each node.
     fn parse(line: &str) -> Self {
+        Self::parse_without_errors(line.as_bytes()).unwrap_or_else(|| Self::parse_fields(line))
+    }
+
+    /// Parses the usual line of a command that has never failed, with less than half the work of any other line.
+    fn parse_without_errors(line: &[u8]) -> Option<Self> {
+        let line = line.strip_suffix(b",rejected_calls=0,failed_calls=0")?;
+        let (calls, rest) = split_off_number(line.strip_prefix(b"calls=")?)?;
+        let (micros, _) = split_off_number(rest.strip_prefix(b"usec=")?)?;
+        Some(Self([calls, micros, 0, 0]))
+    }
+
+    fn parse_fields(line: &str) -> Self {
         let mut counts = [MISSING; 4];
         let mut rest = line.as_bytes();
         while !rest.is_empty() {
@@ -63,6 +75,19 @@ impl CallCounts {
     pub fn count_successes(self) -> u64 {
         self.count(CallField::Calls).saturating_sub(self.count(CallField::Failed))
     }
+}
+
+/// The number before the first comma, and the text after that comma. `None` from 19 digits on, which could overflow.
+fn split_off_number(text: &[u8]) -> Option<(u64, &[u8])> {
+    let mut number = 0;
+    for (index, byte) in text.iter().enumerate().take(19) {
+        match byte {
+            b'0'..=b'9' => number = number * 10 + u64::from(byte - b'0'),
+            b',' if index > 0 => return Some((number, &text[index + 1..])),
+            _ => return None,
+        }
+    }
+    None
 }
 
 /// The calls and the time of a command without errors, in a quarter of the memory. Only the busiest commands outgrow them.
@@ -189,6 +214,14 @@ mod tests {
         );
         assert_eq!(all, [("get", [Some(7), Some(0), None]), ("set", [None; 3])]);
         assert!(!counts.has_failures() && counts.find("del").is_none());
+    }
+
+    #[test]
+    fn usual_line_gives_the_same_counts_in_both_parsers() {
+        for calls in ["0", "7", "999999999999999999", "18446744073709551616", "", "x", "-1"] {
+            let line = format!("calls={calls},usec=25,usec_per_call=3.57,rejected_calls=0,failed_calls=0");
+            assert_eq!(CallCounts::parse(&line), CallCounts::parse_fields(&line), "{line}");
+        }
     }
 
     #[test]
