@@ -10,6 +10,7 @@ use itertools::Itertools;
 pub const SLOT_COUNT: u16 = 16384;
 
 /// The slot of a key: CRC16 (XMODEM) of its hash tag, or of the whole key if it has none.
+#[doc(hidden)]
 pub fn compute_slot(key: &[u8]) -> u16 {
     let after_brace = memchr::memchr(b'{', key).map(|start| &key[start + 1..]);
     let tag = after_brace.and_then(|rest| Some(&rest[..memchr::memchr(b'}', rest)?]));

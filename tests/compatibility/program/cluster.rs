@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups, WatchedKey};
 use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
 use redis_cluster_exporter::metrics::{SampleSource, all_metrics};
 use redis_cluster_exporter::model::address::Address;
@@ -84,7 +85,21 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
     let mut result =
         PollResult { redundancy, alerts, is_unreachable_together: Some(false), ..results.pop().unwrap() };
     add_long_history(&mut result);
+    Arc::make_mut(&mut result.view).watched_keys.push(build_watched_stream());
     Arc::new(result)
+}
+
+fn build_watched_stream() -> WatchedKey {
+    let group = ConsumerGroup {
+        name: "workers".into(),
+        consumers: Some(1),
+        pending: Some(2),
+        lag: Some(3),
+        oldest_pending_age: Some(4.0),
+    };
+    let groups = StreamGroups::Listed { count: 1, exported: vec![group] };
+    let contents = KeyContents::Stream { length: Some(5), groups };
+    WatchedKey { name: "orders".into(), contents, refusals: Vec::new() }
 }
 
 /// Lets the probe of one replica fail.

@@ -78,7 +78,9 @@ fn released_routes_respond_with_the_same_json_keys() {
 }
 
 /// Labels whose values depend on the cluster. All other labels have values that the exporter defines.
-const LABELS_OF_CLUSTERS: [&str; 14] = [
+const LABELS_OF_CLUSTERS: [&str; 16] = [
+    "key",
+    "group",
     "redis_cluster",
     "redis_node",
     "redis_shard",
