@@ -122,13 +122,14 @@ fn every_query_returns_series_from_a_real_cluster() {
         // Each node owns a third of these keys and rejects the others.
         (0..20).for_each(|key| drop(cluster.cli(node, &["SET", &format!("key:{key}"), "1"])));
     }
-    fill_stream(&cluster, cluster.primary(0), "orders");
+    // This shard has no failover below. After one, Redis 7.0 does not know the lag of a group.
+    fill_stream(&cluster, cluster.primary(2), "queue");
     let _application =
         Application::start(cluster.primary(2), &[&["SET", "a", "1"], &["GET", "a"], &["LPOP", "a"]]);
     let pair = [0, 1].map(|seed| {
         let seed = cluster.primary(seed);
         Exporter::with_file(&format!(
-            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true, watched_keys: [orders]}}]\n"
+            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true, watched_keys: [queue]}}]\n"
         ))
     });
     for exporter in &pair {
