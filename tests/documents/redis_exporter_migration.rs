@@ -263,6 +263,10 @@ fn recorded_values_are_those_of_redis_exporter() {
             if is_of_keys && node == replica {
                 continue;
             }
+            // The redis_exporter of Debian 12 is older than this metric.
+            if metric.name == "redis_stream_group_lag" && !theirs.scrape().contains(metric.name) {
+                continue;
+            }
 
             let label = metric.labels.first().map(|label| match label[0] {
                 "cmd" => "cmd=\"get\"",
