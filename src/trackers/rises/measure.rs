@@ -125,14 +125,17 @@ pub(super) fn measure_commands(
 }
 
 /// Removes the calls that can all be reads of watched keys. Each of those has one `ASKING`, and they rise on a node that gets the keys.
-pub(super) fn remove_key_reads(samples: &mut Vec<Sample>) {
-    let is_calls_of = |sample: &Sample, command: KeyCommand| matches!(&sample.signal, Signal::CommandCalls(name) if command.is_counted_as(name));
-    let Some(asking) = samples.iter().find(|sample| is_calls_of(sample, KeyCommand::Asking)) else { return };
+pub(super) fn remove_samples_of_key_reads(samples: &mut Vec<Sample>) {
+    let asking = samples.iter().find(|sample| find_key_command(sample) == Some(KeyCommand::Asking));
+    let Some(reads) = asking.map(|sample| sample.value) else { return };
 
-    let reads = asking.value;
-    samples.retain(|sample| {
-        sample.value > reads || !KeyCommand::ALL.into_iter().any(|command| is_calls_of(sample, command))
-    });
+    samples.retain(|sample| sample.value > reads || find_key_command(sample).is_none());
+}
+
+/// The command for watched keys whose calls a sample counts.
+fn find_key_command(sample: &Sample) -> Option<KeyCommand> {
+    let Signal::CommandCalls(name) = &sample.signal else { return None };
+    KeyCommand::ALL.into_iter().find(|command| command.is_counted_as(name))
 }
 
 /// Whether exporters can have sent a command so often per second. Only their key counts send many.

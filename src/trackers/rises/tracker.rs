@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::measure::{Sample, SignalReading, measure_commands, remove_key_reads};
+use super::measure::{Sample, SignalReading, measure_commands, remove_samples_of_key_reads};
 use super::peaks::Peaks;
 use super::signals::Signal;
 use crate::counters::{Continuity, Readings, Span, Window};
@@ -155,7 +155,7 @@ impl NodeNumbers {
                 imported.is_some_and(|bytes| imported_before.is_none_or(|before| bytes > before));
             measure_commands(counts, &earlier, span, !member.is_primary() || has_imported, samples);
             if snapshot.own_reads.is_some() {
-                remove_key_reads(samples);
+                remove_samples_of_key_reads(samples);
             }
             compare(&mut self.command_peaks, samples, now, &mut rises);
         }

@@ -7,10 +7,7 @@ use super::counters::Counters;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::info::Info;
 use rce_cluster::model::persistence::Persistence;
-use rce_cluster::shard::{count_keys_at_start, has_imported_keys};
-
-/// The highest `second_repl_offset` of a server that continues no earlier replication history.
-const EMPTY_HISTORY_END: u64 = 2;
+use rce_cluster::shard::{count_keys_at_start, has_imported_keys, has_started_without_file};
 
 /// An event after a save in which a node of the saved shard has dropped its whole dataset.
 ///
@@ -72,8 +69,7 @@ impl Origin {
         }
 
         // A server that has loaded an RDB file continues the history of that file.
-        let history_end = node.replication().and_then(|replication| replication.second_offset);
-        if history_end.is_some_and(|offset| offset > EMPTY_HISTORY_END) {
+        if !has_started_without_file(node) {
             return node.measure_missing(&self.replid, self.offset).is_some_and(|bytes| bytes > 0);
         }
 
