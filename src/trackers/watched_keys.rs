@@ -3,8 +3,8 @@
 
 mod key_tracker;
 mod own_reads;
-mod routes;
+mod read_targets;
 
 pub use key_tracker::{KeyTracker, NextRead};
 pub use own_reads::OwnReadCounter;
-pub use routes::Route;
+pub use read_targets::ReadTarget;

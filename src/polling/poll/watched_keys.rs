@@ -19,7 +19,7 @@ use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 use rce_cluster::model::watched_keys::{KeyContents, WatchedKey};
-use rce_trackers::watched_keys::{KeyTracker, NextRead, OwnReadCounter, Route};
+use rce_trackers::watched_keys::{KeyTracker, NextRead, OwnReadCounter, ReadTarget};
 
 /// Requests for one key in one poll, at most. A stream that is seen for the first time needs three, and each redirect one more.
 const MAX_ROUNDS: usize = 6;
@@ -34,7 +34,7 @@ pub(super) struct KeyReader {
 }
 
 /// The keys that one node is queried for, by their index.
-type Batch = Vec<(usize, Route)>;
+type Batch = Vec<(usize, ReadTarget)>;
 
 /// A request to one node.
 struct KeyRequest<'a> {
@@ -134,16 +134,16 @@ impl KeyReader {
         view: &'a ClusterView,
         nodes: &mut Nodes,
     ) -> Vec<(&'a Member, Batch, Result<Vec<KeyReply>, QueryError>)> {
-        let mut by_target = BTreeMap::new();
+        let mut by_address = BTreeMap::new();
         for (id, batch) in batches {
             let Some(member) = view.member(id) else { continue };
             let Some(snapshot) = &member.snapshot else { continue };
-            by_target.insert(&snapshot.target, (member, batch));
+            by_address.insert(&snapshot.target, (member, batch));
         }
 
-        let mut queries = Vec::with_capacity(by_target.len());
-        for (target, client) in &mut nodes.clients {
-            let Some((member, batch)) = by_target.remove(target) else { continue };
+        let mut queries = Vec::with_capacity(by_address.len());
+        for (address, client) in &mut nodes.clients {
+            let Some((member, batch)) = by_address.remove(address) else { continue };
             let request = self.build_request(member, &batch);
             // Boxed, because an idle socket keeps the waker of its last query, and so the memory of a future that is not.
             queries.push(Box::pin(async move {
@@ -163,10 +163,10 @@ impl KeyReader {
 
         let asking = KeyCall::without_key(KeyCommand::Asking);
         let mut unmarked = Vec::new();
-        for (position, (index, route)) in batch.iter().enumerate() {
+        for (position, (index, target)) in batch.iter().enumerate() {
             let key = &self.keys[*index];
             for read in key.list_reads() {
-                if route.needs_asking {
+                if target.needs_asking {
                     request.add(asking, Some(position));
                 } else if !key.is_refused(KeyCommand::Asking) {
                     unmarked.push(position);
@@ -206,23 +206,23 @@ impl KeyReader {
         }
 
         let Some(server_time) = member.snapshot.as_deref().map(estimate_server_time) else { return };
-        for ((index, route), replies) in batch.iter().zip(reads) {
+        for ((index, target), replies) in batch.iter().zip(reads) {
             own_reads.add_reads(member.id, &replies);
-            next_reads[*index] = self.keys[*index].add_replies(&replies, *route, view, server_time);
+            next_reads[*index] = self.keys[*index].add_replies(&replies, *target, view, server_time);
         }
     }
 
     /// Finds the stream whose groups have made the replies too large, and makes the keys of the batch due again.
     fn add_oversized_replies(&mut self, batch: &Batch, view: &ClusterView, next_reads: &mut [NextRead]) {
         let suspect = batch.iter().find(|(index, _)| self.keys[*index].is_suspected());
-        for (index, route) in batch {
+        for (index, target) in batch {
             let key = &mut self.keys[*index];
             match suspect {
                 Some((suspected, _)) if suspected == index => key.pause_groups(view.polled_at),
                 None if key.lists_groups() => key.suspect_groups(),
                 _ => {}
             }
-            next_reads[*index] = NextRead::At(*route);
+            next_reads[*index] = NextRead::At(*target);
         }
     }
 
@@ -230,15 +230,15 @@ impl KeyReader {
     fn take_batches(&self, next_reads: &mut [NextRead]) -> BTreeMap<NodeId, Batch> {
         let mut batches = BTreeMap::<NodeId, Batch>::new();
         for (index, next) in next_reads.iter_mut().enumerate() {
-            let NextRead::At(route) = *next else { continue };
-            let batch = batches.entry(route.node).or_default();
+            let NextRead::At(target) = *next else { continue };
+            let batch = batches.entry(target.node).or_default();
             if self.keys[index].is_suspected()
                 && batch.iter().any(|(other, _)| self.keys[*other].is_suspected())
             {
                 continue;
             }
 
-            batch.push((index, route));
+            batch.push((index, target));
             *next = NextRead::Done;
         }
         batches

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::routes::{Redirect, Route, find_owner};
+use super::read_targets::{ReadTarget, Redirect, find_owner};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::error_codes::NOPERM;
@@ -29,7 +29,7 @@ pub enum NextRead {
     /// Nothing in this poll.
     Done,
     /// Another request, because the key has changed or moved.
-    At(Route),
+    At(ReadTarget),
 }
 
 /// What is known of one key.
@@ -71,15 +71,15 @@ impl KeyTracker {
     /// Begins a poll, and returns where the key is read first.
     pub fn start_poll(&mut self, view: &ClusterView) -> NextRead {
         self.groups_paused_until.take_if(|until| *until <= view.polled_at);
-        let Some(route) = find_owner(view, self.slot, self.owner) else { return NextRead::Done };
+        let Some(target) = find_owner(view, self.slot, self.owner) else { return NextRead::Done };
 
         // Each node has its own permissions.
-        let earlier_owner = self.owner.replace(route.node);
+        let earlier_owner = self.owner.replace(target.node);
         if earlier_owner != self.owner {
             self.retry_refused_commands();
         }
 
-        if self.is_refused(KeyCommand::Type) { NextRead::Done } else { NextRead::At(route) }
+        if self.is_refused(KeyCommand::Type) { NextRead::Done } else { NextRead::At(target) }
     }
 
     /// Ends a poll, and returns what it has read.
@@ -108,11 +108,11 @@ impl KeyTracker {
         self.length_command == Some(KeyCommand::StreamLength) && self.groups_paused_until.is_none()
     }
 
-    /// Adds the replies to [`Self::list_reads`], each with its command, from the node of `route`.
+    /// Adds the replies to [`Self::list_reads`], each with its command, from the node of `target`.
     pub fn add_replies(
         &mut self,
         replies: &[(KeyCommand, Reply)],
-        route: Route,
+        target: ReadTarget,
         view: &ClusterView,
         server_time: WallTime,
     ) -> NextRead {
@@ -155,7 +155,7 @@ impl KeyTracker {
         };
 
         let is_incomplete = has_new_groups || (has_new_type && length_command.is_some());
-        if is_incomplete { NextRead::At(route) } else { NextRead::Done }
+        if is_incomplete { NextRead::At(target) } else { NextRead::Done }
     }
 
     /// Parses the groups, and gives each the age from its `XPENDING`.

@@ -50,6 +50,28 @@ fn each_key_has_one_series_whatever_its_type_and_name() {
 }
 
 #[test]
+fn disabled_command_is_a_note_and_other_keys_keep_their_series() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).conf("rename-command LLEN \"\"").boot();
+    write(&cluster, &["RPUSH", "celery", "a"]);
+    write(&cluster, &["SADD", "jobs", "a", "b"]);
+
+    let keys = ["celery", "jobs"];
+    let config = write_config(cluster.primary(0), &keys);
+    let exporter = Exporter::with_file(&config);
+    exporter.until("the set has a length", |samples| find_length(samples, "jobs").is_some());
+    let samples = exporter.fresh();
+    assert_eq!(keys.map(|key| find_length(&samples, key)), [None, Some(2.0)]);
+
+    let notes = list_notes(&config);
+    assert_eq!(notes.len(), 1, "{notes:#?}");
+    assert_eq!(notes[0]["note"], "watched_keys_unsupported");
+    assert_eq!(notes[0]["evidence"]["keys"], "\"celery\"");
+}
+
+#[test]
 fn groups_have_their_counts_and_an_age_where_the_id_is_a_time() {
     if !available(&server()) {
         return;

@@ -97,6 +97,62 @@ fn series_follow_each_step_of_a_migration_and_its_redirects_are_not_counted() {
     assert_no_error_is_counted(&exporter.fresh());
 }
 
+/// Opens the slot of `orders` between the first two primaries, and moves that key. The third one has a mark of an earlier migration.
+fn move_orders_into_open_slot(cluster: &Cluster) {
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
+    let (host, port) = target.rsplit_once(':').unwrap();
+    let source_id = id(cluster, source);
+    let target_id = id(cluster, target);
+
+    let steps: [(&str, &[&str]); 4] = [
+        (cluster.primary(2), &["CLUSTER", "SETSLOT", SLOT, "IMPORTING", &source_id]),
+        (target, &["CLUSTER", "SETSLOT", SLOT, "IMPORTING", &source_id]),
+        (source, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &target_id]),
+        (source, &["MIGRATE", host, port, "orders", "0", "5000"]),
+    ];
+    for (node, words) in steps {
+        assert_eq!(cluster.cli(node, words), "OK", "{words:?}");
+    }
+}
+
+#[test]
+fn redirects_are_followed_with_a_host_name_and_without_a_host() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).conf("cluster-announce-hostname localhost").boot();
+    let source = cluster.primary(0);
+    fill_stream(&cluster, source, "orders");
+    let exporter = start_exporter(&cluster, &["orders"]);
+    move_orders_into_open_slot(&cluster);
+
+    let (_, port) = cluster.primary(1).rsplit_once(':').unwrap();
+    for (endpoint_type, host) in [("hostname", "localhost"), ("unknown-endpoint", "")] {
+        cluster.all(&["CONFIG", "SET", "cluster-preferred-endpoint-type", endpoint_type]);
+        await_that("the redirect has this form", || {
+            cluster.cli(source, &["TYPE", "orders"]).contains(&format!("ASK {SLOT} {host}:{port}"))
+        });
+        assert_eq!(find_length(&exporter.fresh(), "orders"), Some(30.0), "{endpoint_type}");
+    }
+}
+
+#[test]
+fn key_on_a_dead_target_is_not_read_from_another_node_that_imports_its_slot() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).conf("cluster-require-full-coverage no").boot();
+    fill_stream(&cluster, cluster.primary(0), "orders");
+    let exporter = start_exporter(&cluster, &["orders", "celery"]);
+    move_orders_into_open_slot(&cluster);
+
+    cluster.kill(cluster.primary(1));
+    await_orders(&exporter, false);
+    let samples = exporter.fresh();
+    assert_eq!(["orders", "celery"].map(|key| find_length(&samples, key)), [None, Some(0.0)]);
+}
+
 #[test]
 fn keys_of_a_dead_shard_have_no_series_and_the_others_keep_theirs() {
     if !available(&server()) {

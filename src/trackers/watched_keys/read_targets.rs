@@ -1,26 +1,25 @@
 //! Chooses the node that is queried for a key.
 
-use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_nodes::{NodeId, SlotDirection};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::error_codes::MOVED;
 use rce_cluster::model::reply::Reply;
 
 /// The node that gets the commands for a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Route {
+pub struct ReadTarget {
     pub node: NodeId,
     /// Whether the owner has redirected to this node with `ASK`. Only then does each read follow an `ASKING`: a node that imports the
     /// slot would otherwise report a key as missing that has not moved yet.
     pub needs_asking: bool,
 }
 
-/// The route to the owner of a slot; `None` if that serves no keys. Of two owners, it takes the one that wins the conflict.
+/// The owner of a slot; `None` if that serves no keys.
 ///
 /// If a slot changes its owner during a poll, no reply may claim it. The node that had the key `last` then redirects.
-pub(super) fn find_owner(view: &ClusterView, slot: u16, last: Option<NodeId>) -> Option<Route> {
-    let claimants = view.owners().filter(|member| member.slots.contains(slot));
-    let owner = claimants.max_by_key(|member| member.config_epoch).or_else(|| view.member(last?))?;
-    serves_keys(owner).then_some(Route { node: owner.id, needs_asking: false })
+pub(super) fn find_owner(view: &ClusterView, slot: u16, last: Option<NodeId>) -> Option<ReadTarget> {
+    let owner = find_claimant(view, slot).or_else(|| view.member(last?))?;
+    serves_keys(owner).then_some(ReadTarget { node: owner.id, needs_asking: false })
 }
 
 /// A redirect, such as `ASK 3999 10.0.0.2:6379`.
@@ -43,14 +42,14 @@ impl<'a> Redirect<'a> {
         Some(Self { is_ask: code != MOVED, host, port: port.parse().ok()? })
     }
 
-    /// The route to the member that it names; `None` if that serves no keys. No other address is ever connected to.
-    pub(super) fn follow(&self, view: &ClusterView, slot: u16) -> Option<Route> {
+    /// The member that it names; `None` if that serves no keys. No other address is ever connected to.
+    pub(super) fn follow(&self, view: &ClusterView, slot: u16) -> Option<ReadTarget> {
         let mut serving = view.members.iter().filter(|member| serves_keys(member));
-        let named = serving.clone().find(|member| self.names(view, member));
+        let named = serving.find(|member| self.names(view, member));
 
         // With `cluster-preferred-endpoint-type unknown-endpoint`, a redirect has no host.
-        let node = named.or_else(|| serving.find(|member| self.is_ask && imports(member, slot)))?;
-        Some(Route { node: node.id, needs_asking: self.is_ask })
+        let node = named.or_else(|| find_migration_target(view, slot))?;
+        serves_keys(node).then_some(ReadTarget { node: node.id, needs_asking: self.is_ask })
     }
 
     fn names(&self, view: &ClusterView, member: &Member) -> bool {
@@ -60,9 +59,18 @@ impl<'a> Redirect<'a> {
     }
 }
 
-fn imports(member: &Member, slot: u16) -> bool {
-    let Some(table) = member.cluster_nodes() else { return false };
-    !member.slots.contains(slot) && table.owned_or_importing_slots().contains(slot)
+/// The node to which the owner of a slot migrates it. A mark `IMPORTING` does not show that: it can be left from an earlier migration.
+fn find_migration_target(view: &ClusterView, slot: u16) -> Option<&Member> {
+    let open_slots = &find_claimant(view, slot)?.cluster_nodes()?.open_slots;
+    let open =
+        open_slots.iter().find(|open| open.slot == slot && open.direction == SlotDirection::Migrating)?;
+    view.member(open.peer)
+}
+
+/// The owner of a slot. Of two owners, it takes the one that wins the conflict.
+fn find_claimant(view: &ClusterView, slot: u16) -> Option<&Member> {
+    let claimants = view.owners().filter(|member| member.slots.contains(slot));
+    claimants.max_by_key(|member| member.config_epoch)
 }
 
 /// Whether it has replied in this poll, and accepts commands with keys.
