@@ -93,7 +93,8 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
         None => measure_without_commands(growth, wrong_logins, &mut errors),
     };
 
-    rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
+    let other_logins = growth.exporter_failed_logins + growth.count_logins_of_replicas();
+    rates.wrong_logins = (wrong_logins - other_logins).max(0.0) / growth.seconds;
     rates.redirected_copies = redirected_copies / growth.seconds;
     rates.processed = growth.estimated_requests / growth.seconds;
     rates.whole_requests = count_whole_requests(growth, rates.successful * growth.seconds) / growth.seconds;

@@ -26,6 +26,9 @@ const UNKNOWN_COMMANDS_OF_TOOLS: f64 = 2.0;
 /// The same for each INFO. The calls of INFO show that there are many monitoring tools.
 const UNKNOWN_COMMANDS_PER_INFO: f64 = 2.0;
 
+/// The least number of `REPLCONF` that a replica sends with each login.
+const MIN_REPLCONFS_PER_LOGIN: f64 = 2.0;
+
 /// Bytes in a full TCP segment. A server may need a separate read for each segment.
 const SEGMENT_BYTES: f64 = 1400.0;
 
@@ -101,6 +104,16 @@ impl Growth<'_> {
         let of_tools = (UNKNOWN_COMMANDS_OF_TOOLS * self.seconds)
             .max(UNKNOWN_COMMANDS_PER_INFO * info.map_or(0.0, |calls| calls.executed));
         GREETINGS_PER_CONNECTION * self.connections + of_tools.max(self.own_unknown_commands)
+    }
+
+    /// The refused logins of replicas. A replica sends one `PING` before its login and several `REPLCONF` after it, and the node
+    /// rejects them all.
+    pub(super) fn count_logins_of_replicas(&self) -> f64 {
+        let count_rejected = |name| {
+            let calls = self.commands.iter().flatten().find(|calls| &**calls.name == name);
+            calls.map_or(0.0, |calls| calls.rejected)
+        };
+        count_rejected("ping").min(count_rejected("replconf") / MIN_REPLCONFS_PER_LOGIN)
     }
 }
 

@@ -72,6 +72,20 @@ fn logins_of_a_replica_are_no_finding() {
 }
 
 #[test]
+fn logins_of_a_replica_page_only_together_with_others_when_the_requests_end() {
+    for (logins, is_locked_out) in [(1.0, false), (1.4, true), (50.0, true)] {
+        let mut traffic = Traffic::after(&USUAL, 20);
+        traffic.cluster = traffic.cluster.clone().link("r1", Link::NeverUp);
+        traffic.set("m1", "connected_clients", "2");
+
+        let refused = Failed("auth", "WRONGPASS", logins);
+        let handshakes = [refused, Rejected("ping", "NOAUTH", 1.0), Rejected("replconf", "NOAUTH", 4.0)];
+        let checked = traffic.poll(&handshakes, 30);
+        assert_eq!(checked.is_due("commands_refused") == Some(true), is_locked_out, "{logins}");
+    }
+}
+
+#[test]
 fn logins_that_failed_from_the_start_name_the_doubt() {
     let checked = Traffic::after(&[FORGOTTEN], 1).poll(&[FORGOTTEN], 1);
     assert!(
