@@ -1,6 +1,9 @@
 //! The operation `close-slots`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+use tokio::time::sleep;
 
 use super::census::take_census;
 use super::migrate::{BATCH_KEYS, Key, Migration, list_keys};
@@ -10,7 +13,7 @@ use crate::error::{RepairError, Result};
 use crate::key_file::batch::quote_key;
 use crate::keys::scanner::read_keys;
 use crate::replicas::Replicas;
-use crate::session::Session;
+use crate::session::{NODE_WAIT, PAUSE, Session};
 use crate::terminal::Progress;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::{format_bytes, format_keys};
@@ -74,7 +77,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
     if !plan.terms.is_empty() {
         // The printed plan also has the commands with placeholders.
         let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;
-        send(session, &marks.commands).await?;
+        send_marks(session, &marks.commands).await?;
         let note = "The remaining slots stay open.";
         session.set_failure_note("slots", Some(note.to_owned()));
         // From now on the owner creates no key in these slots, so its databases with keys are known.
@@ -85,6 +88,21 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
     let decide = async |session: &Session| Ok(decide_move(&session.view, owner, target));
     let attempts = Attempts { interval: REPEAT, limit: session.gossip_wait(), failure: FAILURE };
     carry_out(session, &Plan { terms: SlotSet::new(), ..plan }, attempts, &decide).await
+}
+
+/// Opens the slots on both nodes. Valkey refuses that unless the replicas confirm it, so this waits for a replica that catches up.
+async fn send_marks(session: &mut Session, commands: &[NodeCommand]) -> Result<()> {
+    let end = Instant::now() + NODE_WAIT;
+    let mut progress = Progress::new(session.terminal);
+    loop {
+        match send(session, commands).await {
+            Err(error) if error.has_code("NOREPLICAS") && Instant::now() < end => {}
+            result => return result,
+        }
+
+        progress.report(|| "Waiting for the replicas to confirm the open slots.".to_owned());
+        sleep(PAUSE).await;
+    }
 }
 
 /// Adds the keys to a plan: how they move, the huge ones, and whether they fit.

@@ -127,6 +127,28 @@ fn doubled_key_stays_with_its_owner_while_a_replica_of_the_target_has_the_old_va
     await_value(&cluster, target, "{b}1", "newer");
 }
 
+/// Only Valkey waits for its replicas, and refuses to open a slot meanwhile.
+#[test]
+fn open_slot_moves_when_the_replica_of_its_owner_has_caught_up() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
+    let replica = cluster.replica(0);
+    write_keys(&cluster, owner, "b", "", 1);
+    mark(&cluster, target, "IMPORTING", owner);
+    assert_eq!(cluster.cli(replica, &["CLIENT", "PAUSE", "600000", "WRITE"]), "OK");
+
+    let operator = Operator::new();
+    let running = operator.start(&format!("close-slots {owner} {target} --yes"));
+    await_that("the owner has refused the mark, or the key has moved", || {
+        cluster.cli(owner, &["INFO", "errorstats"]).contains("NOREPLICAS")
+            || count_keys(&cluster, target) == 1
+    });
+    assert_eq!(cluster.cli(replica, &["CLIENT", "UNPAUSE"]), "OK");
+    running.wait().expect(0, "Moved 1 key");
+}
+
 #[test]
 fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
     skip_without_server!();
