@@ -134,6 +134,8 @@ pub(super) struct Progress {
     given_up: BTreeSet<NodeId>,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
+    /// Whether a server outside of the cluster holds back full syncs.
+    pub(super) has_outside_hold: bool,
     /// The nodes whose disk was repaired.
     pub(super) repaired: BTreeSet<NodeId>,
     /// The nodes that were resumed, started or reconnected.
@@ -150,7 +152,10 @@ impl Progress {
                 self.saved.extend(ids);
                 self.files.extend(roles.nodes_with_role(role::RUNNING));
             }
-            HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role(role::HOLDING)),
+            HOLD_BACK_SYNCS => {
+                self.holding.extend(roles.nodes_with_role(role::HOLDING));
+                self.has_outside_hold |= !placeholders::find_servers(role::HOLDING, roles).is_empty();
+            }
             ALLOW_SYNCS => {
                 for id in roles.nodes_with_role(role::RESCUED) {
                     if !self.files.contains(id) {

@@ -389,7 +389,9 @@ impl<'a> StepList<'a> {
                 && !node.owns_slots()
                 && !self.progress.is_running(primary, self.view)
                 && self.view.find_presence(primary) == Presence::Stopped;
-            self.progress.holding.contains(&primary.id) || stays_down
+            // A replica also copies another server that has the address of its primary.
+            let has_no_other_source = primary.has_its_address() || self.progress.has_outside_hold;
+            self.progress.holding.contains(&primary.id) || (stays_down && has_no_other_source)
         })
     }
 

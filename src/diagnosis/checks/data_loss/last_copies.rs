@@ -236,6 +236,8 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
     match view.primary_of(node).and_then(|_| find_serving_node(context, node)) {
         None => judge_failed_primary(context, node),
         Some(primary) if primary.is_up() => judge_replica(context, node, primary),
+        // Another server has its address, so its files may be gone.
+        Some(primary) if !primary.has_its_address() => LastCopy::Probable,
         Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),
     }
 }

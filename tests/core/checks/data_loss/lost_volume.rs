@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use crate::checks::polls::on_all;
+use crate::checks::timeline::{Timeline, failed};
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
@@ -133,4 +135,17 @@ fn quorum_is_lost_when_two_of_three_primaries_lost_their_volume() {
     let both = with_lost_volume(3, 1).replace("m2", "other").noaddr("m2");
     let checked = analyze(&both);
     assert!(checked.firing().contains(&"quorum_lost"));
+}
+
+#[test]
+fn files_of_a_silent_replica_are_copied_if_the_new_server_cannot_get_a_hold() {
+    let healthy =
+        on_all(Cluster::healthy(3, 1), |it, name| with_keys(it, name, 1000).info(name, "aof_enabled", "1"));
+    let replaced = failed(healthy.clone(), "r1").hang("r1").replace("m1", "new").noaddr("m1").hang("new");
+
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy, 2);
+    let steps = timeline.poll(&replaced, 3).shown_steps("slots_uncovered");
+    assert!(steps[0].starts_with("Copy the data directory"), "{steps:#?}");
+    assert!(steps[1].starts_with("Bring back"), "{steps:#?}");
 }
