@@ -67,6 +67,7 @@ class Operator:
         self.covered: set[str] = set()  # the procedures of the steps, and the operations that have succeeded
         self.copies = list(testbed.backups)  # directories with the files of a server
         self.unsaved: set[str] = set()  # files that `repair save` has not written, because its node is dead
+        self.older: set[str] = set()  # files that `repair rejoin` has reported as older copies
         self.new_server: Node | None = None
         self.steps = self.commands = 0
         self.obstacle = ""  # what the present list has asked for that nobody can do
@@ -201,6 +202,9 @@ class Operator:
         else:
             self.commands += len(step["commands"])
             for line in step["commands"]:
+                if not self.older.isdisjoint(line.split()):
+                    self.note(f"    left out, because the copy is older: {line}")
+                    continue
                 self.fill_in_and_run(f"{line} --yes", step)  # a person would answer on the terminal
         time.sleep(2)
 
@@ -243,6 +247,7 @@ class Operator:
             return False
         self.testbed.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
+        self.older.update(re.findall(r"(\S+) is an older copy", output))
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
             if not lacks_file and (problem := part.find_problem(its_status, output, step["must_succeed"])):

@@ -106,16 +106,14 @@ impl CommandWriter<'_> {
         self.join_calls(commands)
     }
 
-    /// Makes one command of the calls that differ only in their nodes and files.
+    /// Makes one command of the calls that differ only in their nodes and files, and have the same comment.
     fn join_calls(&self, commands: Vec<Command>) -> Vec<Command> {
         let mut batches: Vec<(Command, Vec<Repair>)> = Vec::new();
         for command in commands {
             let batch = batches.iter_mut().find(|(first, _)| {
-                first
-                    .call
-                    .as_ref()
-                    .zip(command.call.as_ref())
-                    .is_some_and(|(first, call)| first.can_join(call))
+                let calls = first.call.as_ref().zip(command.call.as_ref());
+                first.shell.comment == command.shell.comment
+                    && calls.is_some_and(|(first, call)| first.can_join(call))
             });
             let call = command.call.clone();
             match batch {

@@ -58,6 +58,13 @@ pub fn list_newest_first(view: &ClusterView, holders: &[Target], named: Option<N
     nodes.iter().sorted_by_key(|it| Some(it.id) != named || is_behind(it)).map(|it| it.id).collect()
 }
 
+/// Another of these nodes whose offset shows that it has a newer copy than the node with this id.
+pub fn find_newer_copy<'a>(view: &'a ClusterView, holders: &[Target], id: NodeId) -> Option<&'a Member> {
+    let node = view.member(id)?;
+    let others = rank_replicas(view, list_endangered_nodes(view, holders));
+    others.into_iter().find(|other| is_better_copy(view, other, node))
+}
+
 /// Why the holds of a shard have not protected a node that is back: only replicas have one, as after a failover.
 pub fn describe_missed_hold(
     view: &ClusterView,

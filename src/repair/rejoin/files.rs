@@ -12,7 +12,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::format_keys;
 use rce_diagnosis::operations::arguments::{Rejoin, Restore};
 use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::rejoin::list_newest_first;
+use rce_diagnosis::operations::rejoin::{find_newer_copy, list_newest_first};
 
 /// The file for one node. `wanted` is the name of an earlier file, which it takes when it is complete.
 pub(super) struct NodeFile {
@@ -102,6 +102,13 @@ impl Files<'_> {
             }
 
             let view = session.reach_cluster().await?;
+            if let Some(newer) = find_newer_copy(&view, self.holders, file.node) {
+                let name = &file.writer.name;
+                session.print(format!(
+                    "{name} is an older copy: {newer} has later writes. If you restore keys, take the file of that node."
+                ));
+            }
+
             let seed = view.any_replying_member().and_then(|node| session.write_address(node));
             let restore =
                 Restore { source: file.writer.name.clone(), seed: seed.unwrap_or_default(), if_lost: false };

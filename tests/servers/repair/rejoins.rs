@@ -158,7 +158,9 @@ fn rejoin_restores_only_the_newest_of_two_copies() {
     Fault::Killed.apply(&cluster, primary).bring_back();
     operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
     cluster.all(&["CONFIG", "SET", "masterauth", ""]);
-    operator.run(&format!("rejoin {older} --yes")).expect(0, "99 keys restored");
+    let printed = operator.run(&format!("rejoin {older} --yes")).expect(0, "99 keys restored");
+    assert_eq!(printed.matches("is an older copy").count(), 1, "{printed}");
+    assert!(printed.contains(&format!("is an older copy: {newer} has later writes")), "{printed}");
     assert_eq!(count_keys(&cluster, primary), 99);
     assert_eq!(std::fs::read_dir(operator.path("")).unwrap().count(), 2, "each copy has a file");
 }

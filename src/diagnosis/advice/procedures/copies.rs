@@ -1,5 +1,7 @@
 //! The roles in the procedures that save keys and restore them.
 
+use std::cmp::Ordering;
+
 use super::Call;
 use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -7,7 +9,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role, situation};
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::Presence::Silent;
-use rce_cluster::shard::{count_extra_keys, rank_replicas};
+use rce_cluster::shard::{compare_copies, count_extra_keys, rank_replicas};
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let mut running = Vec::new();
@@ -74,11 +76,13 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
         copied.clear();
     }
 
+    let offered = remove_older_copies(view, &filed);
     Finding::default()
         .with_nodes(role::TARGET, target)
         .with_nodes("RECEIVER", if offers_backup { target } else { None })
         .with_nodes("ENTRY", if copied.is_empty() { None } else { target })
-        .with_nodes("FILED", keep_newest(view, &filed))
+        .with_words("REMARK", offered.iter().map(|node| write_remark(node, &offered)).collect())
+        .with_nodes("FILED", offered)
         .with_nodes(role::UNDECIDED, filed.into_iter().chain(copied))
 }
 
@@ -97,14 +101,32 @@ fn serves_its_files(call: &Call<'_>, node: &Member) -> bool {
         && progress.find_next_primaries(node, call.view).iter().any(|primary| primary.id == node.id)
 }
 
-/// Keeps only the best of the replicas of each primary. A restore overwrites nothing, so an older copy must not overtake that one.
-fn keep_newest<'a>(view: &ClusterView, nodes: &[&'a Member]) -> Vec<&'a Member> {
-    let mut newest = nodes.to_vec();
-    newest.retain(|node| {
-        let same = nodes.iter().copied().filter(|it| it.primary == node.primary);
-        node.primary.is_none() || rank_replicas(view, same).first().is_some_and(|best| best.id == node.id)
-    });
-    newest
+/// Leaves out each replica whose offset shows that a better replica of the same primary has all its writes.
+fn remove_older_copies<'a>(view: &ClusterView, nodes: &[&'a Member]) -> Vec<&'a Member> {
+    let ranked = rank_replicas(view, nodes.iter().copied());
+    let mut kept = Vec::new();
+    for node in nodes {
+        let better = ranked.iter().take_while(|other| other.id != node.id);
+        let mut others = better.filter(|other| has_same_primary(other, node));
+        if !others.any(|other| compare_copies(other, node).is_some_and(Ordering::is_ge)) {
+            kept.push(*node);
+        }
+    }
+    kept
+}
+
+/// The comment on the restore of a node; empty if no other `offered` copy is of its shard. A restore overwrites nothing, so an older
+/// copy must not come first.
+fn write_remark(node: &Member, offered: &[&Member]) -> String {
+    if !offered.iter().any(|other| has_same_primary(other, node)) {
+        return String::new();
+    }
+    format!("Caution: only if {node} had the newest copy of its shard; rejoin reports an older copy")
+}
+
+/// Whether these are two replicas of one primary.
+fn has_same_primary(one: &Member, other: &Member) -> bool {
+    one.id != other.id && one.primary.is_some() && one.primary == other.primary
 }
 
 /// The sentence with the known figures for the decision to restore the keys of these nodes; `None` if there are none.

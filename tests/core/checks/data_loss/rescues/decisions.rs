@@ -1,5 +1,6 @@
 //! Fewer keys are no loss if their holder has all writes, and a person decides on every restore.
 
+use rce_diagnosis::advice::{Causes, Reader};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 
 use super::{ABSENCES, Change, OLD_HISTORY, START, delete, filled, fork, is_rescued, play, restart};
@@ -120,4 +121,39 @@ fn loser_gets_a_decision_whether_it_has_writes_or_not() {
     let losers =
         [split(), split().offset("m1", START + 500), split().cluster_info("m1", "cluster_state", "ok")];
     assert_eq!(losers.map(|it| is_rescued(&analyze(&it), "split_brain")), [true; 3]);
+}
+
+/// The commands that restore a file, after the first primary has lost its keys. Its two replicas still have them.
+fn list_restores(leave: Change) -> Vec<String> {
+    let empty: Change = |it| restart(it, "m1", 0).info("m1", "rdb_last_load_keys_loaded", "0");
+    let healthy = ["m1", "r1_1", "r1_2"]
+        .iter()
+        .fold(filled(2, false), |it, name| it.info(name, "master_replid", OLD_HISTORY));
+    let checked = play(healthy, &[leave, empty]);
+
+    let result = checked.0.check_results.iter().find(|it| it.check.code == "data_lost").unwrap();
+    let causes = Causes::new(&checked.0.check_results, &checked.0.view);
+    let steps = causes.find_steps_for(Reader::Person, result, checked.finding("data_lost"));
+    let commands = steps.iter().flat_map(|marked| &marked.step.commands);
+    let restores =
+        commands.filter(|command| command.line.contains("repair restore") && command.line.contains(".resp"));
+    restores.map(|command| format!("{} # {}", command.line, command.comment)).collect()
+}
+
+fn unlink(cluster: Cluster, name: &str) -> Cluster {
+    cluster.link(name, Link::Down { seconds: 60 })
+}
+
+#[test]
+fn only_the_newer_of_two_copies_is_offered_if_their_offsets_are_known() {
+    let restores = list_restores(|it| unlink(unlink(it, "r1_1"), "r1_2").offset("r1_2", START + 500));
+    assert_eq!(restores.len(), 1, "{restores:#?}");
+    assert!(!restores[0].contains("--each") && !restores[0].contains("newest copy"), "{restores:#?}");
+}
+
+#[test]
+fn copies_of_two_silent_replicas_are_both_offered_with_a_caution() {
+    let restores = list_restores(|it| failed(failed(it, "r1_1"), "r1_2").hang("r1_1").hang("r1_2"));
+    assert_eq!(restores.len(), 2, "{restores:#?}");
+    assert!(restores.iter().all(|line| line.contains("# Caution: only if")), "{restores:#?}");
 }
