@@ -25,7 +25,7 @@ fn queries_of_the_dashboards_are_short() {
     let (median, longest, total) =
         (lengths[lengths.len() / 2], lengths[lengths.len() - 1], lengths.iter().sum::<usize>());
     assert!(
-        median <= 200 && longest <= 750 && total <= 56_000,
+        median <= 200 && longest <= 750 && total <= 58_000,
         "median {median}, longest {longest}, total {total}"
     );
 }

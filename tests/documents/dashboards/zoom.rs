@@ -44,8 +44,6 @@ fn short_peaks_and_dips_keep_their_height() {
         series("node_keys", node, once(50, 3)),
         series("node_replication_lag_bytes", node, once(0, 70)),
         series("node_memory_fragmentation_bytes", node, once(5, 300)),
-        // 100 messages per second, for 90 seconds.
-        series("node_bus_messages_sent_total", "redis_node='n',type='meet'", "1000x170 2500+1500x5 10000x70"),
     ];
     let expected = [
         ("cluster: Uncovered slots by reason A", 384.0),
@@ -60,10 +58,39 @@ fn short_peaks_and_dips_keep_their_height() {
         ("node: State over time A", 0.0),
     ];
     assert_values(&input, "1h", &expected.map(|(at, value)| (at, Some(value))));
-    // A burst is spread over its step, and does not get lost.
-    for rate in ["cluster: Gossip messages by node A", "node: Bus messages sent A"] {
-        assert_sums(&format!("round({})", find_query(rate)), "", &input, "1h", &[("", 5.0)]);
-    }
+}
+
+#[test]
+fn burst_is_spread_over_its_step_and_does_not_get_lost() {
+    // 100 events per second, for 90 seconds.
+    let burst = "1000x170 2500+1500x5 10000x70";
+    let node = "redis_node='n'";
+    let input = [
+        series("view_rank", "", "6x240"),
+        series("node_name_info", node, "1x240"),
+        series("node_bus_messages_sent_total", "redis_node='n',type='meet'", burst),
+        series("node_bus_messages_received_total", "redis_node='n',type='meet'", burst),
+        series("node_errors_total", "redis_node='n',error='MOVED'", burst),
+        series("node_keys_evicted_total", node, burst),
+        series("node_connections_rejected_total", node, burst),
+        series("migration_moved_bytes_total", "", burst),
+        series("exporter_ask_errors_total", "error='timeout'", burst),
+    ];
+
+    let rates = [
+        "cluster: Gossip messages by node A",
+        "cluster: Bus messages by type A",
+        "cluster: Evicted and expired keys A",
+        "cluster: Redirects A",
+        "cluster: Speed of migrations A",
+        "cluster: Failed queries A",
+        "node: Bus messages sent A",
+        "node: Bus messages received A",
+        "node: All error replies A",
+        "node: New connections B",
+        "node: Evicted and expired keys A",
+    ];
+    assert_values(&input, "1h", &rates.map(|at| (at, Some(9000.0 / 1815.0))));
 }
 
 #[test]

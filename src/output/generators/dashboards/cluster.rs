@@ -41,9 +41,9 @@ fn list_first_screen() -> Vec<Panel> {
                 "Share of the requests of applications that fail now. It is unknown where requests may \
                  fail before they reach a server. For slots without service it is estimated from the \
                  rates before the fault, or is their share of all slots. A split brain adds the share of \
-                 the slots that have two primaries. *Delayed*: none has failed, but a node is slow, or a \
-                 primary has stalled in the last minute. *At risk*: none has failed, but a check reports \
-                 harm to clients.",
+                 the slots that have two primaries. *Delayed*: none is known to fail, but a node is slow, \
+                 or a primary has stalled in the last minute. *At risk*: none is known to fail, but a \
+                 check reports harm to clients.",
             )
             .series("Requests", max(ALL, SCOPE.keep_best(FAILING_OR_HARMED)))
             .series("Split brain", r#"max(@impact_slots_ratio{effect="two_primaries"}) > 0"#)

@@ -233,7 +233,7 @@ pub(super) fn list_memory() -> Vec<Panel> {
             .width(12),
         graph("Evicted and expired keys", RATE)
             .about("Per second, all nodes. Evictions are normal for a cache; otherwise they lose data.")
-            .series("evicted", sum(ALL, rate(NODE, "@node_keys_evicted_total")))
+            .series("evicted", sum(ALL, burst_rate(NODE, "@node_keys_evicted_total")))
             .series("expired", sum(ALL, rate(NODE, "@node_keys_expired_total")))
             .runbooks(&["eviction_pressure"])
             .width(12),
@@ -252,7 +252,7 @@ pub(super) fn list_bus() -> Vec<Panel> {
                 "Sent per second, all nodes. Many messages of the types fail, update and auth mean that \
                  the cluster keeps changing. publish comes from applications and goes to every node.",
             )
-            .series("{{type}}", sum("type", rate("redis_node, type", "@node_bus_messages_sent_total"))),
+            .series("{{type}}", sum("type", burst_rate("redis_node, type", "@node_bus_messages_sent_total"))),
         graph("Failed bus links", COUNT)
             .about(
                 "Links that are down, and links that were closed within 5 minutes because their send \
@@ -299,12 +299,12 @@ pub(super) fn list_migrations() -> Vec<Panel> {
                 "MOVED and ASK replies per second, by node. Many of them without a change of the topology \
                  come from clients that do not refresh their slot map.",
             )
-            .nodes(sum(NODE, rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
+            .nodes(sum(NODE, burst_rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
             .limit("redirects_per_second")
             .width(6),
         graph("Speed of migrations", BYTE_RATE)
             .about("Bytes that migrations move to other nodes, per second.")
-            .series("moved", rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
+            .series("moved", burst_rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
             .runbooks(&["migration_stalled"]),
         graph("Share done", PERCENT)
             .about("Share of the data in the open slots that has moved, by source and target.")
@@ -335,7 +335,7 @@ pub(super) fn list_exporter() -> Vec<Panel> {
             .series("{{instance}} skipped", rate("instance", "@exporter_polls_overrun_total")),
         graph("Failed queries", RATE)
             .about("Failed queries of nodes per second, by error.")
-            .series("{{error}}", rate("error", "@exporter_ask_errors_total"))
+            .series("{{error}}", burst_rate("error", "@exporter_ask_errors_total"))
             .runbooks(&["node_unreachable", "view_incomplete"]),
         graph("Checks with unknown result", COUNT)
             .about("Checks that are neither firing nor clear in any exporter, because replies are missing.")

@@ -65,12 +65,12 @@ pub(super) fn list_load() -> Vec<Panel> {
                 "Per second, by error, also to the exporter. MOVED and ASK are redirects. CLUSTERDOWN, \
                  OOM, MISCONF and NOREPLICAS are refused commands.",
             )
-            .series("{{error}}", rate("error", "@node_errors_total"))
+            .series("{{error}}", burst_rate("error", "@node_errors_total"))
             .runbooks(&["redirect_storm", "commands_refused"]),
         graph("New connections", RATE)
             .about("Accepted and rejected connections per second.")
             .series("accepted", rate(ALL, "@node_connections_received_total"))
-            .series("rejected at maxclients", rate(ALL, "@node_connections_rejected_total"))
+            .series("rejected at maxclients", burst_rate(ALL, "@node_connections_rejected_total"))
             .runbooks(&["clients_near_limit"]),
         graph("Network traffic", BYTE_RATE)
             .about("Bytes per second, clients and replication.")
@@ -135,7 +135,7 @@ pub(super) fn list_memory() -> Vec<Panel> {
             .lowest_first(),
         graph("Evicted and expired keys", RATE)
             .about("Per second. Evictions are normal for a cache; otherwise they lose data.")
-            .series("evicted", rate(ALL, "@node_keys_evicted_total"))
+            .series("evicted", burst_rate(ALL, "@node_keys_evicted_total"))
             .series("expired", rate(ALL, "@node_keys_expired_total"))
             .runbooks(&["eviction_pressure"]),
     ]
@@ -172,7 +172,7 @@ pub(super) fn list_bus() -> Vec<Panel> {
             .runbooks(&["gossip_rate_high"]),
         graph("Bus messages received", MESSAGE_RATE)
             .about("Per second, by type.")
-            .series("{{type}}", rate("type", "@node_bus_messages_received_total")),
+            .series("{{type}}", burst_rate("type", "@node_bus_messages_received_total")),
         graph("Bus links", COUNT)
             .about("Links by direction, links that are down, and the fullest send buffer (right axis).")
             .series("{{direction}}", dip("direction", "@node_bus_links"))
