@@ -90,7 +90,11 @@ fn burst_is_spread_over_its_step_and_does_not_get_lost() {
         "node: New connections B",
         "node: Evicted and expired keys A",
     ];
-    assert_values(&input, "1h", &rates.map(|at| (at, Some(9000.0 / 1815.0))));
+
+    let events = 100.0 * 90.0;
+    // A step of 30 minutes, and one scrape.
+    let window_seconds = 30.0 * 60.0 + 15.0;
+    assert_values(&input, "1h", &rates.map(|at| (at, Some(events / window_seconds))));
 }
 
 #[test]
