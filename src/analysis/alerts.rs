@@ -15,6 +15,7 @@ mod node_findings;
 mod open_findings;
 mod open_problems;
 mod reported_nodes;
+mod root_problems;
 mod text;
 mod text_format;
 mod text_limit;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::text_format::Message;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Severity};
-use rce_diagnosis::checks::Check;
+use rce_diagnosis::checks::{AlertLabels, Check};
 
 /// The state of one alert. There is none while the problem has not lasted for long enough, and while the result is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,5 +49,10 @@ impl AlertPlace {
             _ => Arc::default(),
         };
         Self { shard: Arc::from(subject.shard_in(view).unwrap_or_default()), node }
+    }
+
+    /// The labels that decide about the inhibition of an alert in this place.
+    pub(super) fn to_labels<'a>(&'a self, check: &'a Check, severity: Severity) -> AlertLabels<'a> {
+        AlertLabels { check, severity, shard: &self.shard, node: &self.node }
     }
 }

@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use super::alert::{Alert, AlertPlace};
 use super::changed_limits::ChangedLimits;
-use super::ending::{IncidentReference, Problem, RecordQuery, list_open_problems};
+use super::ending::{IncidentReference, Problem, RecordQuery};
+use super::root_problems::{RootProblem, list_root_problems, name_problems};
 use super::text_format::Parts;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
@@ -32,7 +33,7 @@ pub(super) struct TextSources<'a> {
     find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     /// Hundreds of alerts can have the same steps.
     advice: RefCell<Vec<(*const Finding, Advice)>>,
-    open: OnceCell<String>,
+    open: OnceCell<Vec<RootProblem>>,
 }
 
 impl<'a> TextSources<'a> {
@@ -55,8 +56,11 @@ impl<'a> TextSources<'a> {
 
     /// The text for a problem that this poll no longer shows.
     pub(super) fn describe_end(&self, problem: &mut Problem) -> Parts {
-        let open = self.open.get_or_init(|| list_open_problems(&self.causes, self.view));
-        problem.describe_end(self.results, open, self.view, self.limits, self.find_record)
+        problem.describe_end(self.results, self.list_open(), self.view, self.limits, self.find_record)
+    }
+
+    fn list_open(&self) -> &[RootProblem] {
+        self.open.get_or_init(|| list_root_problems(&self.causes, self.view))
     }
 
     fn find_advice(&self, result: &CheckResult, finding: &Finding) -> Advice {
@@ -146,6 +150,7 @@ impl<'a> Description<'a> {
 
         // A long text loses its last sentences, so the short remarks come first.
         let mut sentences = Vec::from_iter(self.describe_others());
+        sentences.extend(self.describe_muted());
         if is_told && own.group.is_none() {
             sentences.push(SENT_BEFORE.to_owned());
         }
@@ -210,6 +215,27 @@ impl<'a> Description<'a> {
         }
 
         (others > 0).then(|| format!("This alert has {}.", format_count(others, "more finding")))
+    }
+
+    /// A sentence about the problems that this alert inhibits, but does not explain. Alertmanager compares only labels, so a P1 about
+    /// one node also inhibits alerts about the other nodes of its shard.
+    fn describe_muted(&self) -> Option<String> {
+        let (result, own) = self.problem;
+        let (cause, _) = self.cause;
+        let view = self.poll.view;
+        if result.check.explains.is_empty() {
+            return None;
+        }
+
+        let place = AlertPlace::from_finding(result.check, own, view);
+        let labels = place.to_labels(result.check, result.severity);
+        let is_muted = |other: &&RootProblem| {
+            !other.check.is(cause.check)
+                && labels.inhibits(other.place.to_labels(other.check, other.severity))
+        };
+
+        let muted = name_problems(self.poll.list_open().iter().filter(is_muted));
+        (!muted.is_empty()).then(|| format!("Also open: {muted}."))
     }
 
     /// A sentence with the date of a forecast or an expiry. Their summaries count from now, and a message can arrive late.

@@ -1,9 +1,11 @@
 //! Decides which alerts of a cluster are due.
 //!
-//! Each poll has three passes over the checks. The first begins alerts. The second keeps the alerts whose end Alertmanager would
-//! drop. The third ends the others, and writes the texts.
+//! Each poll has four passes over the checks. The first begins alerts. The second sets an early end for the alerts that would mute a
+//! problem although their own is over. The third keeps the alerts whose end Alertmanager would drop. The fourth ends the others, and
+//! writes the texts.
 
 mod check_alerts;
+mod early_end;
 mod forgotten;
 mod held_back;
 mod inhibitors;
@@ -74,8 +76,9 @@ impl AlertTracker {
         }
         self.absence = Duration::ZERO;
 
+        early_end::set_early_ends(&mut self.checks, now);
+        later_end::keep_inhibited_alerts(&mut self.checks, now);
         let unexplained = inhibitors::list_unexplained(&self.checks, now);
-        later_end::keep_inhibited_alerts(&mut self.checks, &unexplained, now);
         forgotten::follow_causes(&mut self.checks, &unexplained, now);
 
         let mut alerts = self.end_and_report(&outcomes, poll);
@@ -119,7 +122,8 @@ impl AlertTracker {
             return Outcome::Undecided;
         }
 
-        let places = group_by_place(result, carried, poll.view);
+        let mut places = group_by_place(result, carried, poll.view);
+        tracked.remove_outdated(&mut places);
         tracked.count_problems(hold, &places, now, step);
         Outcome::Decided(result, places)
     }
@@ -155,7 +159,12 @@ impl AlertTracker {
         for (check, outcome) in outcomes {
             let Some(tracked) = self.checks.get_mut(check.code) else { continue };
             match outcome {
-                Outcome::Undecided => {}
+                Outcome::Undecided => {
+                    tracked.end_while_unknown(poll.view.polled_at);
+                    if tracked.has_ended_while_unknown && tracked.due.is_empty() && poll.view.has_reply() {
+                        tracked.report(check, &mut alerts);
+                    }
+                }
                 Outcome::Inactive => tracked.report(check, &mut alerts),
                 Outcome::Decided(result, places) => {
                     let may_be_inhibited = due_checks.iter().any(|cause| cause.can_inhibit(check));

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::changed_limits::ChangedLimits;
+use super::root_problems::{RootProblem, name_problems};
 use super::text_format::Parts;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, NodeGroup, Severity, Subject};
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::advice::Causes;
 use rce_diagnosis::checks::{Check, CheckResult};
 
 /// Begins the text if the replies show the end, and if they do not. The templates of older versions rely on both.
@@ -23,7 +23,7 @@ const NOT_REPORTED: &str = "No longer reported since ";
 /// Begins the last sentence, which has the id of the record. The templates of older versions make a link of it.
 const RECORD: &str = "Record of the incident: ";
 
-/// The most problems or nodes that a sentence names.
+/// The most nodes that a sentence names.
 const MAX_NAMED: usize = 2;
 
 /// Which record an alert belongs to.
@@ -104,11 +104,11 @@ impl Problem {
         now.duration_since(self.last_seen)
     }
 
-    /// `open` is the result of [`list_open_problems`].
+    /// Writes the text about the end. `open` has the P1 and P2 problems of this poll.
     pub(super) fn describe_end(
         &mut self,
         results: &[CheckResult],
-        open: &str,
+        open: &[RootProblem],
         view: &ClusterView,
         limits: &ChangedLimits,
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
@@ -156,15 +156,19 @@ impl Problem {
     }
 
     /// A sentence about the open problems, with a time at which they were open. That time stays until they change, and so does the series.
-    fn describe_others(&mut self, open: &str, view: &ClusterView) -> Option<String> {
-        if self.others.as_ref().is_some_and(|(known, _)| known != open) {
+    fn describe_others(&mut self, open: &[RootProblem], view: &ClusterView) -> Option<String> {
+        // A finding about past events can outlast its alert.
+        let others = open.iter().filter(|other| !other.check.is(self.check) || other.subject != self.subject);
+        let open = name_problems(others);
+
+        if self.others.as_ref().is_some_and(|(known, _)| *known != open) {
             self.others = None;
         }
         if open.is_empty() {
             return None;
         }
 
-        let (_, at) = self.others.get_or_insert_with(|| (open.to_owned(), view.polled_at));
+        let (_, at) = self.others.get_or_insert_with(|| (open.clone(), view.polled_at));
         Some(format!("Open at {}: {open}.", view.format_time(*at)))
     }
 
@@ -209,15 +213,4 @@ fn describe_doubt(changed_key: Option<&str>, silent: &[&str]) -> Option<String> 
     };
 
     Some(format!("It may have gone on, because {reason}."))
-}
-
-/// Names the P1 and P2 problems of this poll. The text is empty if there are none.
-pub(super) fn list_open_problems(causes: &Causes<'_>, view: &ClusterView) -> String {
-    let open = Vec::from_iter(
-        causes.list_problems().into_iter().filter(|(result, _)| result.severity <= Severity::P2),
-    );
-    let titles = open.iter().map(|(result, finding)| {
-        format!("{} {}", result.severity.as_str(), result.check.write_title_of_group(finding, view))
-    });
-    join_first(titles, MAX_NAMED)
 }

@@ -37,7 +37,11 @@ pub(super) struct Hold {
 impl Hold {
     /// The configured hold. A disabled check has no result.
     pub(super) fn new(check: &Check, result: Option<&CheckResult>) -> Self {
-        Self { time: result.map_or(check.hold, |result| result.hold), default_severity: check.severity }
+        Self::with_time(check, result.map_or(check.hold, |result| result.hold))
+    }
+
+    pub(super) fn with_time(check: &Check, time: Duration) -> Self {
+        Self { time, default_severity: check.severity }
     }
 }
 
@@ -48,9 +52,17 @@ pub(super) struct ProblemTimes {
     spans: Vec<(MonotonicTime, MonotonicTime)>,
     /// Whether the last period goes on.
     is_there: bool,
+    /// The last poll that showed that the problem was not there.
+    #[serde(skip)]
+    absent_at: Option<MonotonicTime>,
 }
 
 impl ProblemTimes {
+    /// Creates the times of a problem that is new. `absent_at` is the last poll with a known result.
+    pub(super) fn new(absent_at: Option<MonotonicTime>) -> Self {
+        Self { absent_at, ..Self::default() }
+    }
+
     /// Adds a poll with a known result, and forgets what is too old to count. `step` is the usual time from one poll to the
     /// next. A longer time between two polls that show the problem counts for half of the hold at most.
     pub(super) fn add_poll(&mut self, hold: Hold, is_there: bool, now: MonotonicTime, step: Duration) {
@@ -65,6 +77,8 @@ impl ProblemTimes {
             } else {
                 self.spans.push((now, now));
             }
+        } else {
+            self.absent_at = Some(now);
         }
 
         self.is_there = is_there;
@@ -93,6 +107,21 @@ impl ProblemTimes {
     pub(super) fn present_since(&self) -> Option<MonotonicTime> {
         let (start, _) = self.spans.last()?;
         self.is_there.then_some(*start)
+    }
+
+    /// Whether a poll after this time has shown that the problem was not there.
+    pub(super) fn was_absent_after(&self, time: MonotonicTime) -> bool {
+        self.absent_at.is_some_and(|absent_at| absent_at > time)
+    }
+
+    /// The same times, without what lies before `start`.
+    pub(super) fn cut_before(&self, start: MonotonicTime) -> Self {
+        let mut later = self.clone();
+        later.spans.retain(|(_, end)| *end >= start);
+        for (since, _) in &mut later.spans {
+            *since = start.max(*since);
+        }
+        later
     }
 
     /// Whether the problem was there at most twice, and only for a moment.

@@ -1,5 +1,5 @@
 //! How long an alert stays due after its problem: a minute, or longer if the values of the check fluctuate around their limit. A cause
-//! outlasts the alerts that it explains, so that no symptom notifies alone.
+//! outlasts the alerts that it explains, so that no symptom notifies alone. `due_alerts::early_end` shortens this time if a symptom goes on.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -132,6 +132,10 @@ pub struct Finding {
     /// When the first of the events began that it sums up. The record of its incident begins there.
     #[doc(hidden)]
     pub first_event_at: Option<MonotonicTime>,
+    /// The time of the last event, if it only sums up events that are over. From then on, it explains no new problem, and is no new
+    /// problem itself.
+    #[doc(hidden)]
+    pub over_since: Option<MonotonicTime>,
     /// The name of its problem, if that of its check is too general.
     #[doc(hidden)]
     pub title: Option<&'static str>,

@@ -7,10 +7,12 @@ use std::sync::Arc;
 use super::command_lines::Reader;
 use super::step::{LastResort, MarkedStep, Step};
 use super::steps::{build_last_resort, build_steps, find_marked_steps};
-use crate::checks::CheckResult;
+use crate::checks::{CheckResult, find_recovery_time};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::time::MonotonicTime;
 
 /// The firing checks of a poll, worst first.
 pub struct Causes<'a> {
@@ -20,10 +22,11 @@ pub struct Causes<'a> {
     carriers: Vec<(&'a CheckResult, &'a Finding)>,
 }
 
-/// A firing check, with the shards of its findings. The shard is empty if a finding concerns no single one.
+/// A firing check and its findings.
 struct FiringCheck<'a> {
     check_result: &'a CheckResult,
-    shards: BTreeSet<&'a str>,
+    /// The shard is empty for findings that concern no single one.
+    by_shard: BTreeMap<&'a str, Vec<&'a Finding>>,
     /// The shards whose last copy of the keys it guards; an empty name stands for all of them.
     guarded_shards: BTreeSet<&'a str>,
     /// The nodes of these shards that may have that copy.
@@ -40,13 +43,33 @@ pub struct RootCause<'a> {
 
 impl FiringCheck<'_> {
     /// Whether it explains a finding of `effect` in this shard, and is at least as severe.
-    fn explains(&self, effect: &CheckResult, finding: &Finding, effect_shard: &str) -> bool {
+    fn explains(
+        &self,
+        effect: &CheckResult,
+        finding: &Finding,
+        effect_shard: &str,
+        now: MonotonicTime,
+    ) -> bool {
+        if self.check_result.severity > effect.severity {
+            return false;
+        }
+
         let check = self.check_result.check;
-        let is_named = finding.caused_by == Some(check.code) && self.shards.contains(effect_shard);
-        self.check_result.severity <= effect.severity
-            && (is_named
-                || (check.explains_from(&self.shards, effect.check, effect_shard)
-                    && !(effect.check.causes.has_own_cause)(finding, check)))
+        let is_named = finding.caused_by == Some(check.code);
+        let is_listed = check.explains.contains(&effect.check.code)
+            && !(effect.check.causes.has_own_cause)(finding, check);
+        if !is_named && !is_listed {
+            return false;
+        }
+
+        let fits = |cause: &Finding| {
+            let is_elsewhere = check.explains_only_own_node(effect.check) && is_on_other_node(cause, finding);
+            !is_elsewhere && !has_outlived(effect, finding, cause, now)
+        };
+        if is_listed && (effect_shard.is_empty() || check.explains_in_every_shard(effect.check)) {
+            return self.check_result.state.findings().iter().any(fits);
+        }
+        self.by_shard.get(effect_shard).is_some_and(|causes| causes.iter().copied().any(fits))
     }
 
     /// Whether a node of this shard may have the last copy of some keys.
@@ -70,7 +93,7 @@ impl<'a> Causes<'a> {
             let guarded = findings.iter().filter(|finding| finding.guards_last_copy);
             firing.push(FiringCheck {
                 check_result,
-                shards: findings.iter().map(|finding| shard_of(finding, view)).collect(),
+                by_shard: group_by(findings, |finding| shard_of(finding, view)),
                 guarded_shards: guarded.clone().flat_map(|finding| list_shards(finding, view)).collect(),
                 guarded_nodes: guarded.flat_map(|finding| list_guarded_nodes(finding, view)).collect(),
             });
@@ -202,8 +225,10 @@ impl<'a> Causes<'a> {
             }
 
             let shard = root.1.subject.shard_in(self.view);
-            let rank =
-                |other: &&Finding| (other.subject.shard_in(self.view) != shard, !other.guards_last_copy);
+            let rank = |other: &&Finding| {
+                let is_in_other_shard = other.subject.shard_in(self.view) != shard;
+                (is_in_other_shard, !other.guards_last_copy, is_on_other_node(other, root.1))
+            };
             let Some(closest) = next.state.findings().iter().min_by_key(rank) else { break };
             root = (next, closest);
         }
@@ -249,7 +274,7 @@ impl<'a> Causes<'a> {
             // The steps of a cause that does not guard the keys could delete them.
             let is_safe =
                 !finding.guards_last_copy || (!shard.is_empty() && other.guarded_shards.contains(shard));
-            if is_safe && other.explains(check_result, finding, shard) {
+            if is_safe && other.explains(check_result, finding, shard, self.view.polled_at) {
                 return Some(other.check_result);
             }
         }
@@ -311,6 +336,25 @@ impl<'a> Causes<'a> {
 /// those that restore the votes, which save each copy that they endanger. Those of a group leave guarded shards alone.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
     finding.guards_last_copy || finding.carries_group || check_result.check.steps.restores_votes
+}
+
+/// Whether a cause is about certain nodes, and its effect is about others or about none.
+fn is_on_other_node(cause: &Finding, effect: &Finding) -> bool {
+    let causing = &cause.subject.nodes;
+    let affected = &effect.subject.nodes;
+    if causing.is_empty() {
+        return false;
+    }
+
+    affected.is_empty() || affected.iter().any(|node| !causing.contains(node))
+}
+
+/// Whether the events of a cause are over, and a finding of `effect` has gone on for longer than the cluster needs to recover.
+fn has_outlived(effect: &CheckResult, finding: &Finding, cause: &Finding, now: MonotonicTime) -> bool {
+    let Some(cause_end) = cause.over_since else { return false };
+    let effect_end = finding.over_since.unwrap_or(now);
+
+    effect_end.duration_since(cause_end) >= find_recovery_time(effect.hold)
 }
 
 fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {

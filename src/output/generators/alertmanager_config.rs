@@ -6,7 +6,7 @@ use super::alert_rules::alert_name;
 use super::format_duration;
 use super::receivers::Receivers;
 use rce_cluster::model::finding::Severity;
-use rce_diagnosis::checks::{CHECKS, Check, find_check, find_group_interval};
+use rce_diagnosis::checks::{CHECKS, Check, compares_nodes, find_check, find_group_interval};
 
 /// The beginning of the example.
 const EXAMPLE_HEADER: &str = "\
@@ -104,12 +104,14 @@ const EMPTY_RECEIVER: &str = "  # Notifies nobody.\n  - name: planned-work\n";
 /// The labels that a cause and an inhibited alert have in common.
 const SAME_CLUSTER: &str = "redis_cluster";
 const SAME_SHARD: &str = "redis_cluster, redis_shard";
+const SAME_NODE: &str = "redis_cluster, redis_shard, redis_node";
 
 /// Explains the inhibition rules of the checks.
 const INHIBIT_RULES_COMMENT: &str = "\
 # Alerts whose cause is known are not sent. A cause inhibits alerts about its own shard and alerts without a shard, which are
-# about the whole cluster. Only causes that concern the whole cluster inhibit alerts about every shard. No cause inhibits an
-# alert that is more urgent, whatever priorities the exporter's configuration gives them.
+# about the whole cluster. Only causes that concern the whole cluster inhibit alerts about every shard. An alert about the state
+# of one node does not inhibit one about the state of another. No cause inhibits an alert that is more urgent, whatever priorities
+# the exporter's configuration gives them.
 ";
 
 /// Inhibition rules of the alerts that no check makes (`alerts/exporter.rules.yml`).
@@ -196,12 +198,24 @@ fn format_inhibit_rules() -> String {
 
 /// The rules by which a cause inhibits these alerts, with a matcher for the priorities of both sides.
 fn inhibit_rules(source: &Check, of_source: &str, targets: &[&Check], of_targets: &str) -> String {
-    let (everywhere, in_shard): (Vec<&Check>, Vec<&Check>) =
-        targets.iter().partition(|target| source.explains_in_every_shard(target));
+    let mut everywhere = Vec::new();
+    let mut in_shard = Vec::new();
+    let mut on_node = Vec::new();
+    for &target in targets {
+        if source.explains_in_every_shard(target) {
+            everywhere.push(target);
+        } else if compares_nodes(source, target) {
+            on_node.push(target);
+        } else {
+            in_shard.push(target);
+        }
+    }
+
     let without_shard = format!(", redis_shard=\"\"{of_targets}");
     inhibit_rule(source, of_source, &everywhere, of_targets, SAME_CLUSTER)
         + &inhibit_rule(source, of_source, &in_shard, of_targets, SAME_SHARD)
         + &inhibit_rule(source, of_source, &in_shard, &without_shard, SAME_CLUSTER)
+        + &inhibit_rule(source, of_source, &on_node, of_targets, SAME_NODE)
 }
 
 /// One rule, for alerts that have the `equal` labels of the cause; nothing without targets.

@@ -1,5 +1,6 @@
-//! The four laws, on random histories of a simulated cluster: those that keep a law never fire, those that break it always do.
+//! The laws, on random histories of a simulated cluster: those that keep a law never fire, those that break it always do.
 
+mod delivery;
 mod directions;
 mod gaps;
 mod keys;

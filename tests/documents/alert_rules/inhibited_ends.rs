@@ -47,7 +47,8 @@ enum Exporter {
 }
 
 fn list_pairs() -> Vec<Pair> {
-    let labels = |check: &'static Check| AlertLabels { check, severity: check.severity, shard: "s" };
+    let labels =
+        |check: &'static Check| AlertLabels { check, severity: check.severity, shard: "s", node: "" };
     let mut pairs = Vec::new();
     for symptom in CHECKS {
         for cause in list_inhibiting_checks(symptom) {

@@ -26,8 +26,22 @@ const IN_EVERY_SHARD: [(&str, &[&str]); 5] = [
     ("ExportersDisagree", &["ViewIncomplete"]),
 ];
 
+/// Causes about the state of one node, with the alerts that they inhibit only on that node.
+const ON_OWN_NODE: [(&str, &[&str]); 7] = [
+    ("NodeFailed", &["NodeUnreachable"]),
+    ("MemorySwapping", &["NodeSlow"]),
+    ("FragmentationHigh", &["FragmentationElevated"]),
+    ("ReplicaOrphaned", &["ReplicaLinkDown"]),
+    ("ReplicaLinkDown", &["ReplicationLag", "ReplicationLagCritical"]),
+    ("ReplicationLagCritical", &["ReplicationLag"]),
+    ("RequestsFailing", &["RedirectStorm"]),
+];
+
+/// Stands for another node in the shard of the cause.
+const OTHER_NODE: &str = "s1, other node";
+
 /// The shards of the consequences; the last one concerns no single shard.
-const SHARDS: [&str; 3] = ["s1", "s2", ""];
+const SHARDS: [&str; 4] = ["s1", OTHER_NODE, "s2", ""];
 
 /// A cause and one of its consequences, by the names of their alerts without the prefix. Each pair has a cluster of its own.
 type Pair = (String, String);
@@ -67,11 +81,15 @@ pub(crate) fn expected(pair: &Pair) -> Vec<&'static str> {
         return vec![""];
     }
 
-    // Without a shard they are about something else, such as the certificate of the exporter.
-    if pair.0 == "ConnectionsRefused" && pair.1 != "NodeUnreachable" {
+    if ON_OWN_NODE.iter().any(|(cause, effects)| *cause == pair.0 && effects.contains(&pair.1.as_str())) {
         return vec!["s1"];
     }
-    vec!["s1", ""]
+
+    // Without a shard they are about something else, such as the certificate of the exporter.
+    if pair.0 == "ConnectionsRefused" && pair.1 != "NodeUnreachable" {
+        return vec!["s1", OTHER_NODE];
+    }
+    vec!["s1", OTHER_NODE, ""]
 }
 
 fn shard_of_cause((cause, _): &Pair) -> &'static str {
@@ -81,10 +99,14 @@ fn shard_of_cause((cause, _): &Pair) -> &'static str {
 fn alert(pair: &Pair, name: &str, shard: &str) -> Value {
     let name = format!("RedisCluster{name}");
     let check = CHECKS.into_iter().find(|check| alert_name(check) == name);
+    let node = if shard == OTHER_NODE { "n2" } else { "n1" };
+    let shard = if shard == OTHER_NODE { "s1" } else { shard };
+
     json!({ "labels": {
         "alertname": name,
         "redis_cluster": format!("{} {}", pair.0, pair.1),
         "redis_shard": shard,
+        "redis_node": node,
         "priority": check.map_or("P2", |check| check.severity.as_str()),
     } })
 }

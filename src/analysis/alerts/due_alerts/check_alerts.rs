@@ -41,6 +41,9 @@ pub(super) struct CheckAlerts {
     /// Whether the newest result is unknown.
     #[serde(skip)]
     pub(super) is_unknown: bool,
+    /// The last poll with a known result.
+    #[serde(skip)]
+    pub(super) decided_at: Option<MonotonicTime>,
     /// The configured hold.
     #[serde(skip)]
     pub(super) hold_time: Duration,
@@ -70,6 +73,13 @@ pub(super) struct CheckAlerts {
     /// Whether no end is reported in this poll, so that the rules keep the forgotten alerts.
     #[serde(skip)]
     pub(super) keeps_forgotten: bool,
+    /// Whether the ends of its alerts are reported although the result is unknown, because these alerts would mute a problem.
+    #[serde(skip)]
+    pub(super) has_ended_while_unknown: bool,
+    /// The places whose finding about past events has no alert any more, each with the time of that decision. A later event gets an
+    /// alert again.
+    #[serde(default, with = "rce_cluster::model::stored::pairs")]
+    pub(super) outdated: BTreeMap<AlertPlace, MonotonicTime>,
 }
 
 /// Why an alert does not begin.
@@ -100,6 +110,9 @@ pub(super) struct PendingEnd {
 pub(super) struct DueAlert {
     /// The last poll that showed the problem.
     pub(super) last_seen: MonotonicTime,
+    /// The time of the last event, if its finding only sums up events that are over.
+    #[serde(skip)]
+    pub(super) over_since: Option<MonotonicTime>,
     #[serde(skip)]
     pub(super) text: Option<AlertText>,
     /// Whether the alert is reported as due. Otherwise nothing is reported, and the rules keep it as it was. A stored alert waits
@@ -116,6 +129,12 @@ pub(super) struct DueAlert {
     /// Until when it stays due because of an alert that inhibits it.
     #[serde(skip)]
     pub(super) kept_until: Option<MonotonicTime>,
+    /// When it must end at the latest, because it would mute another problem, or would outlast its cause.
+    #[serde(skip)]
+    pub(super) ends_by: Option<MonotonicTime>,
+    /// Since when no alert has inhibited it, apart from those that only repeat their end.
+    #[serde(skip)]
+    pub(super) uninhibited_since: Option<MonotonicTime>,
     /// Whether it has ended before, and is due again only so that its end is sent.
     #[serde(skip)]
     pub(super) repeats_end: bool,
@@ -125,11 +144,14 @@ impl DueAlert {
     fn new(last_seen: MonotonicTime, is_planned: bool) -> Self {
         Self {
             last_seen,
+            over_since: None,
             text: None,
             is_confirmed: true,
             is_planned,
             was_always_inhibited: true,
             kept_until: None,
+            ends_by: None,
+            uninhibited_since: None,
             repeats_end: false,
         }
     }
@@ -137,6 +159,10 @@ impl DueAlert {
     /// Whether its problem is so long ago that it would usually end.
     pub(super) fn is_past(&self, check: &Check, now: MonotonicTime) -> bool {
         self.last_seen != now && now.duration_since(self.last_seen) > time_after_end(check)
+    }
+
+    fn must_end(&self, now: MonotonicTime) -> bool {
+        self.ends_by.is_some_and(|ends_by| ends_by <= now)
     }
 }
 
@@ -181,6 +207,19 @@ impl CheckAlerts {
         }
     }
 
+    /// Removes the findings whose events are outdated, as if the check did not report them.
+    pub(super) fn remove_outdated(&mut self, places: &mut Places<'_>) {
+        self.outdated.retain(|place, decided_at| {
+            let over_since = places.findings.get(place).and_then(|finding| finding.over_since);
+            over_since.is_some_and(|last_event| last_event <= *decided_at)
+        });
+
+        for place in self.outdated.keys() {
+            places.findings.remove(place);
+            places.observed.remove(place);
+        }
+    }
+
     pub(super) fn count_problems(
         &mut self,
         hold: Hold,
@@ -199,7 +238,7 @@ impl CheckAlerts {
         }
 
         for place in observed {
-            self.problems.entry(place.clone()).or_default();
+            self.problems.entry(place.clone()).or_insert(ProblemTimes::new(self.decided_at));
         }
         for (place, times) in &mut self.problems {
             if findings.contains_key(place) && !observed.contains(place) {
@@ -209,6 +248,9 @@ impl CheckAlerts {
             }
         }
         self.problems.retain(|_, times| times.last_seen().is_some());
+
+        self.decided_at = Some(now);
+        self.has_ended_while_unknown = false;
     }
 
     /// Starts and continues alerts. One that is due needs no second hold when its problem returns.
@@ -220,6 +262,7 @@ impl CheckAlerts {
         now: MonotonicTime,
     ) {
         let is_any_due = !self.due.is_empty();
+        let is_cluster_due = self.due.keys().any(|(_, place)| place.shard.is_empty());
         let hold = Hold::new(result.check, Some(result));
 
         for (place, times) in &self.problems {
@@ -231,6 +274,8 @@ impl CheckAlerts {
                 _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
                 // While a cluster recovers, its problem can move for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(hold) => false,
+                // The same holds for a shard that recovers later than the rest of the cluster.
+                Severity::P1 if is_cluster_due && !times.have_lasted(hold) => false,
                 Severity::P1 => self.anywhere.have_lasted(hold) && now.duration_since(last_seen) <= RECENT,
                 _ if self.held_back.contains_key(place) => false,
                 _ if result.severity == Severity::P3 && finding.is_some_and(|it| reported.covers(it)) => {
@@ -249,6 +294,7 @@ impl CheckAlerts {
             let is_planned = planning == Some(Planning::Planned);
             let due = self.due.entry(key).or_insert(DueAlert::new(last_seen, is_planned));
             due.last_seen = if finding.is_some() { now } else { last_seen };
+            due.over_since = finding.and_then(|finding| finding.over_since);
             due.is_confirmed = true;
 
             if pending_end.is_some() {
@@ -274,6 +320,7 @@ impl CheckAlerts {
         self.end_alerts(now, |severity, due| {
             let waits = !may_be_inhibited && due.text.as_ref().is_some_and(|text| text.is_end_new(now));
             severity != result.severity
+                || due.must_end(now)
                 || (due.is_past(result.check, now) && due.kept_until.is_none() && !waits)
         });
         self.pending_ends.retain(|(severity, _), _| *severity == result.severity);
@@ -282,6 +329,18 @@ impl CheckAlerts {
         if self.due.len() < count {
             self.end_forgotten_alerts();
         }
+    }
+
+    /// Ends the alerts of a check with an unknown result if all of them must end. Their problems were seen to end before. While one
+    /// alert may go on, none ends, because the rules would take any 0 for its end, too.
+    pub(super) fn end_while_unknown(&mut self, now: MonotonicTime) {
+        if self.due.is_empty() || !self.due.values().all(|due| due.must_end(now)) {
+            return;
+        }
+
+        self.end_alerts(now, |_, _| true);
+        self.end_forgotten_alerts();
+        self.has_ended_while_unknown = true;
     }
 
     pub(super) fn end_all_alerts(&mut self, now: MonotonicTime) {

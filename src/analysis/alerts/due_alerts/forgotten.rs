@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::check_alerts::AlertsByCheck;
-use super::inhibitors::{Inhibitor, Unexplained};
+use super::inhibitors::Inhibitor;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, MAX_INHERITED_AGE, list_causes_first, list_inhibiting_checks};
 
@@ -17,8 +17,8 @@ const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);
 /// How much earlier than its cause a check reports its first 0. The rules wait for up to a minute before they believe it.
 const TIME_BEFORE_CAUSE: Duration = Duration::from_secs(75);
 
-/// Decides which checks report no 0 in this poll.
-pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[Unexplained], now: MonotonicTime) {
+/// Decides which checks report no 0 in this poll. The `unexplained` checks have an alert that must be sent.
+pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[&Check], now: MonotonicTime) {
     for check in list_causes_first() {
         let Some(tracked) = checks.get(check.code) else { continue };
         let Some(forgotten_at) = tracked.forgotten_at else { continue };
@@ -32,8 +32,7 @@ pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[Unexplain
         let longest = if has_cause { MAX_INHERITED_AGE } else { TIME_TO_FIND_CAUSE };
 
         // A forgotten alert must not inhibit a new one. The message about a new alert of the same check takes over its incident.
-        let is_in_the_way =
-            unexplained.iter().any(|other| other.check.is(check) || check.can_inhibit(other.check));
+        let is_in_the_way = unexplained.iter().any(|other| other.is(check) || check.can_inhibit(other));
 
         let Some(tracked) = checks.get_mut(check.code) else { continue };
         if is_in_the_way || now.duration_since(forgotten_at) > longest {
@@ -45,13 +44,13 @@ pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[Unexplain
 }
 
 /// Whether an alert of this check may fire, and is not about to end.
-fn may_go_on(checks: &AlertsByCheck, check: &Check, now: MonotonicTime) -> bool {
+fn may_go_on(checks: &AlertsByCheck, check: &'static Check, now: MonotonicTime) -> bool {
     let Some(tracked) = checks.get(check.code) else { return false };
     if tracked.keeps_forgotten || tracked.anywhere.present_since().is_some() {
         return true;
     }
 
-    let mut inhibitors = tracked.due.values().map(|due| Inhibitor::new(check, tracked, due, now));
+    let mut inhibitors = tracked.due.iter().map(|alert| Inhibitor::new(check, tracked, alert, now));
     inhibitors.any(|inhibitor| inhibitor.ends_at > now.plus(TIME_BEFORE_CAUSE))
 }
 

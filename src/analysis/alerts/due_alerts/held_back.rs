@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::check_alerts::{AlertsByCheck, CheckAlerts, HeldBack};
-use super::inhibitors::to_labels;
+use super::inhibitors::{Inhibitor, PresentProblem, to_labels};
 use super::places::Places;
 use crate::alerts::alert::AlertPlace;
 use crate::alerts::lasting::Hold;
@@ -35,15 +35,16 @@ pub(super) fn list_places(
 
     for (place, finding) in &places.findings {
         let key = (result.severity, place.clone());
-        let has_lasted = tracked.problems.get(place).is_some_and(|times| times.have_lasted(hold));
-        if !has_lasted || tracked.due.contains_key(&key) {
+        let Some(times) = tracked.problems.get(place) else { continue };
+        if !times.have_lasted(hold) || tracked.due.contains_key(&key) {
             continue;
         }
 
         let labels = to_labels(result.check, &key);
         let named_cause = find_named_cause(checks, finding, result.severity);
+        let problem = PresentProblem { times, hold, over_since: finding.over_since };
         let is_reported =
-            named_cause.is_some_and(|cause| is_reported_in_shard(checks, cause, labels.shard, now));
+            named_cause.is_some_and(|cause| is_reported_by(checks, cause, labels, problem, now));
         if is_reported || (dead_shards.contains(labels.shard) && may_escape_inhibition(checks, labels)) {
             held_back.insert(place.clone(), HeldBack::CauseIsDue);
             continue;
@@ -75,19 +76,37 @@ fn find_named_cause(checks: &AlertsByCheck, finding: &Finding, severity: Severit
     (is_as_urgent && is_in_older_rules).then_some(cause)
 }
 
-/// Whether an alert reports the problem of this check in a shard: its own alert, or that of its cause.
-fn is_reported_in_shard(checks: &AlertsByCheck, check: &Check, shard: &str, now: MonotonicTime) -> bool {
-    let Some(tracked) = checks.get(check.code) else { return false };
+/// Whether an alert of `cause` still explains a problem, or is itself held back because another alert reports it.
+fn is_reported_by(
+    checks: &AlertsByCheck,
+    cause: &'static Check,
+    labels: AlertLabels<'_>,
+    problem: PresentProblem<'_>,
+    now: MonotonicTime,
+) -> bool {
+    let Some(tracked) = checks.get(cause.code) else { return false };
+    let Some(severity) = tracked.severity else { return false };
     if tracked.is_unknown {
         return false;
     }
 
-    for ((_, place), due) in &tracked.due {
-        if *place.shard == *shard && due.is_confirmed && !due.is_past(check, now) {
+    for (key, due) in &tracked.due {
+        if !due.is_confirmed || due.is_past(cause, now) || !to_labels(cause, key).has_same_subject(labels) {
+            continue;
+        }
+
+        let end = Inhibitor::new(cause, tracked, (key, due), now).find_end_of_explanation(problem, now);
+        if end.is_none_or(|end| end > now) {
             return true;
         }
     }
-    tracked.held_back.iter().any(|(place, why)| *place.shard == *shard && *why == HeldBack::CauseIsDue)
+
+    for (place, why) in &tracked.held_back {
+        if *why == HeldBack::CauseIsDue && place.to_labels(cause, severity).has_same_subject(labels) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Whether no cause of an alert is due yet, and one completes its hold by this time.
@@ -106,8 +125,8 @@ fn is_cause_due_by(
 
         for (place, times) in &tracked.problems {
             let Some(since) = times.present_since() else { continue };
-            let cause = AlertLabels { check, severity, shard: &place.shard };
-            let explains = cause.inhibits(target) || (is_named && cause.shard == target.shard);
+            let cause = place.to_labels(check, severity);
+            let explains = cause.inhibits(target) || (is_named && cause.has_same_subject(target));
             if !explains || tracked.is_unknown {
                 continue;
             }

@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use super::check_alerts::{AlertKey, AlertsByCheck, CheckAlerts, DueAlert};
-use super::inhibitors::{Inhibitor, Unexplained, list_inhibitors, to_labels};
+use super::inhibitors::{Inhibitor, list_inhibitors, to_labels};
 use crate::alerts::time_after_end::EXTRA_TIME_OF_CAUSE;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, find_group_interval, list_causes_first};
@@ -18,15 +18,11 @@ use rce_diagnosis::checks::{Check, find_group_interval, list_causes_first};
 /// For how long an end may be inhibited. It is shorter than the 15 minutes of Prometheus by the delays of rules and routes.
 const MAX_INHIBITED_END: Duration = Duration::from_secs(720);
 
-/// The longest time from the end of an alert in the exporter to its arrival in Alertmanager.
-const DELIVERY_TIME: Duration = Duration::from_secs(75);
+/// The longest time from a decision of the exporter to its arrival in Alertmanager.
+pub(super) const DELIVERY_TIME: Duration = Duration::from_secs(75);
 
 /// Sets until when each alert is kept. Causes come first, because a kept alert keeps its own symptoms.
-pub(super) fn keep_inhibited_alerts(
-    checks: &mut AlertsByCheck,
-    unexplained: &[Unexplained],
-    now: MonotonicTime,
-) {
+pub(super) fn keep_inhibited_alerts(checks: &mut AlertsByCheck, now: MonotonicTime) {
     for check in list_causes_first() {
         let Some(tracked) = checks.get(check.code) else { continue };
         let keys = Vec::from_iter(tracked.due.keys().chain(tracked.pending_ends.keys()).cloned());
@@ -47,12 +43,7 @@ pub(super) fn keep_inhibited_alerts(
             }
 
             due.kept_until = None;
-            if due.was_always_inhibited || inhibitors.is_empty() {
-                continue;
-            }
-            let mutes_other =
-                unexplained.iter().any(|other| labels.inhibits(to_labels(other.check, &other.key)));
-            if due.repeats_end || !mutes_other {
+            if !due.was_always_inhibited {
                 keep_alert(check, due, &inhibitors, now);
             }
         }
@@ -100,10 +91,10 @@ fn follow_pending_end(
 
     let Some(pending) = tracked.pending_ends.remove(key) else { return };
     tracked.ended.remove(key);
-    tracked.due.insert(key.clone(), DueAlert { repeats_end: true, ..pending.alert });
+    tracked.due.insert(key.clone(), DueAlert { repeats_end: true, ends_by: None, ..pending.alert });
 }
 
 /// Whether the problems of all these alerts are over.
 fn are_ending(inhibitors: &[Inhibitor]) -> bool {
-    inhibitors.iter().all(|inhibitor| !inhibitor.has_problem)
+    inhibitors.iter().all(|inhibitor| !inhibitor.has_finding)
 }

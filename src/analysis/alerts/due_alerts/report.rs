@@ -35,7 +35,8 @@ impl CheckAlerts {
         }
 
         for ((_, place), due) in &mut self.due {
-            let is_end_far = due.kept_until.is_some_and(|until| until > now.plus(RENEWED_BEFORE_END));
+            let kept_until = due.kept_until.map(|until| due.ends_by.unwrap_or(until).min(until));
+            let is_end_far = kept_until.is_some_and(|until| until > now.plus(RENEWED_BEFORE_END));
             match (&mut due.text, places.findings.get(place)) {
                 (_, Some(finding)) if finding.planning == Planning::Undecided => {}
                 (Some(text), Some(finding)) => text.renew(&Description::new(result, finding, poll)),
@@ -44,7 +45,11 @@ impl CheckAlerts {
                     due.text = Some(AlertText::new(&description, description.is_told_by(others)));
                 }
                 (Some(text), None) if is_end_far && text.find_end().is_some() => {}
-                (Some(text), None) => text.tell_end(poll, time_after_end(result.check)),
+                (Some(text), None) => {
+                    let usual = time_after_end(result.check);
+                    let shortened = due.ends_by.map(|ends_by| ends_by.duration_since(due.last_seen));
+                    text.tell_end(poll, shortened.unwrap_or(usual).min(usual));
+                }
                 (None, None) => {}
             }
         }

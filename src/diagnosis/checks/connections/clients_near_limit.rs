@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Connection limit almost reached: a node will soon reject new clients.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
     alerting.min_clear_time: minutes(5),

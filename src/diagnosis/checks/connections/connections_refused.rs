@@ -29,6 +29,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(30),
     summary: "New clients refused: a primary takes no new connections, and serves only those that are open.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     explains: &["node_unreachable"],
     alerting.inhibits: &["clients_near_limit", "cert_expiring"],
     limits: &["monitoring_connections_per_second"],

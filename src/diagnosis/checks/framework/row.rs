@@ -75,6 +75,8 @@ pub struct CauseRules {
     pub is_cluster_wide: bool,
     /// Whether its findings in a shard are explained only by findings in the same shard, even if their check is cluster-wide.
     pub has_local_causes: bool,
+    /// Whether its findings are about the state of their own node. Such a finding does not explain the state of another node.
+    pub is_about_own_node: bool,
     /// Whether these nodes explain a finding, so that the steps for their group repair it.
     pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
     /// Joins those of its findings that are one problem although no node is away.
@@ -91,6 +93,7 @@ impl CauseRules {
     pub(in crate::checks) const DEFAULT: Self = Self {
         is_cluster_wide: false,
         has_local_causes: false,
+        is_about_own_node: false,
         is_explained_by: None,
         join_findings: None,
         has_own_cause: |_, _| false,
@@ -308,6 +311,12 @@ impl Check {
     /// shard, and those that concern no single shard.
     pub fn explains_in_every_shard(&self, effect: &Self) -> bool {
         self.causes.is_cluster_wide && !effect.causes.has_local_causes
+    }
+
+    /// Whether this check explains findings of `effect` only on the same node.
+    #[doc(hidden)]
+    pub fn explains_only_own_node(&self, effect: &Self) -> bool {
+        self.causes.is_about_own_node && effect.causes.is_about_own_node
     }
 
     /// Whether a finding of this check in any of these shards explains one of `effect`.

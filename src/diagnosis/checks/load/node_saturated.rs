@@ -14,6 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
     evaluate: |context| evaluate_saturation(context, |_, _| true),
+    causes.is_about_own_node: true,
     // For `node_slow`, which needs the steps of both.
     steps.shares_steps_of: Some("node_stalled"),
     sources: SOURCES,

@@ -35,6 +35,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Slow node: clients wait for its replies.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     steps.shares_steps_of: Some("node_saturated"),
     alerting.min_clear_time: minutes(5),
     inputs.extra_query: Some(ExtraQuery::HotSlots),

@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Stall: a node was blocked for seconds, and all its clients had to wait.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     sources: &[Source::Command(CommandId::CommandStats)],
     alerting.expires: true,
     causes.symptom: Symptom::Slowness,
@@ -61,7 +62,7 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     if count > 1 {
         details.push_str(&format!(" The node had {count} stalls in the last {}.", format_seconds(recent)));
     }
-    let finding = Finding::new(Subject::node(member), headline)
+    let finding = Finding { over_since: Some(last.before), ..Finding::new(Subject::node(member), headline) }
         .with_details(details)
         .with_magnitude(stall.seconds)
         .with_evidence("blocked", Seconds(stall.seconds))

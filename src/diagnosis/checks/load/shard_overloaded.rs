@@ -10,6 +10,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(2),
     summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.",
     evaluate: |context| evaluate_saturation(context, is_overloaded),
+    causes.is_about_own_node: true,
     sources: SOURCES,
     explains: &["node_saturated", "node_slow", "node_stalled", "node_unreachable", "slots_flapping", "slots_interrupted"],
     steps.shares_steps_of: Some("node_saturated"),

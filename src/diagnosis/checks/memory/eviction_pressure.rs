@@ -31,6 +31,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(15),
     summary: "Eviction pressure: a node evicts keys that clients still need.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     steps.shares_steps_of: Some("memory_exhaustion"),
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
     alerting.min_clear_time: minutes(5),

@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: hours(1),
     summary: "Elevated fragmentation: a node uses more memory than its data needs.",
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_elevated_ratio),
+    causes.is_about_own_node: true,
     steps.shares_steps_of: Some("fragmentation_high"),
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
     alerting.min_clear_time: minutes(10),

@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(15),
     summary: "High fragmentation: a node uses far more memory than its data needs.",
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_ratio),
+    causes.is_about_own_node: true,
     explains: &["fragmentation_elevated"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
     alerting.min_clear_time: minutes(10),

@@ -27,6 +27,7 @@ pub static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Memory almost full: a node will soon refuse writes or be killed.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     explains: &["eviction_pressure"],
     sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
     alerting.min_clear_time: minutes(2),

@@ -26,6 +26,7 @@ pub(crate) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     explains: &["node_unreachable", "replicas_missing", "ghost_nodes"],
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],

@@ -30,6 +30,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(2),
     summary: "Replication link down: a replica gets no new data from its primary.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],
     sources: &[Source::ReplicaInfo("master_link_status")],
     inputs.in_paste: Some((Reads::ReplicaInfo, Clearing::Always)),

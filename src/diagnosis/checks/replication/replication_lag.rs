@@ -28,6 +28,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     steps.shares_steps_of: Some("node_saturated"),
     sources: REPLICATION_OFFSETS,
     causes.is_explained_by: Some(|finding, away| away.breaks_link(finding)),

@@ -27,6 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Critical replication lag: if the link breaks, a replica needs a full sync.",
     evaluate: |context| evaluate_lags(context, |member, replica| evaluate_replica(context, member, replica)),
+    causes.is_about_own_node: true,
     explains: &["replication_lag"],
     alerting.escalates: Some("replication_lag"),
     steps.shares_steps_of: Some("replication_lag"),

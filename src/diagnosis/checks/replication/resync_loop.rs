@@ -10,6 +10,8 @@
 //!
 //! Repeated restarts are the cause if they account for most of the full syncs.
 //!
+//! The finding stays for the whole window. Once the next full sync is overdue, the loop is over, and explains no further lag.
+//!
 //! A replica cannot load the data of a primary with a newer version: each full sync fails at its end.
 
 use std::sync::Arc;
@@ -18,9 +20,10 @@ use super::replication_buffers::{enlarge_replication_buffers, has_enlarged_buffe
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::framework::remembered::bytes_written;
 use crate::checks::framework::setting_change::with_changes;
-use crate::checks::node_states::{Restarts, list_restarts};
+use crate::checks::node_states::{Restarts, has_series_ended, list_restarts};
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::restart::Restart;
+use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::replication::FullSyncs;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -46,7 +49,31 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let recent = context.history.full_syncs.iter();
     let recent = recent.filter(|resync| context.view.polled_at.seconds_since(resync.after) < window);
     let by_shard = group_by(recent, |resync| &resync.shard);
-    CheckState::from_findings(by_shard.iter().filter_map(|(shard, all)| evaluate_shard(context, shard, all)))
+
+    let mut findings = Vec::new();
+    for (shard, syncs) in &by_shard {
+        let Some(mut finding) = evaluate_shard(context, shard, syncs) else { continue };
+        if let Some(last_at) = find_end_of_loop(context, shard, syncs) {
+            finding.over_since = Some(last_at);
+            finding.summary += &format!(" The last one began at {}.", context.view.format_time(last_at));
+        }
+        findings.push(finding);
+    }
+    CheckState::from_findings(findings)
+}
+
+/// The time of the last full sync of a shard, if none is running and the next one is overdue.
+fn find_end_of_loop(context: &Context<'_>, shard: &str, recent: &[&FullSyncs]) -> Option<MonotonicTime> {
+    let times = recent.iter().map(|syncs| syncs.seen_at).collect_vec();
+    if !has_series_ended(context, &times) {
+        return None;
+    }
+
+    let mut members = context.view.members.iter().filter(|member| *member.shard == *shard);
+    if members.any(|member| member.link().is_some_and(|link| link.sync_in_progress)) {
+        return None;
+    }
+    times.last().copied()
 }
 
 fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]) -> Option<Finding> {
@@ -184,7 +211,7 @@ fn add_reason(
 
 /// The sentence about the cause, with a space before it. `short` is the size of a buffer that does not hold the writes.
 fn describe_cause(short: Option<u64>, failing: Option<&Member>, is_cut_off: bool) -> String {
-    const CUT_OFF: &str = "disconnects a replica at its output buffer limit";
+    const CUT_OFF: &str = "disconnected a replica at its output buffer limit";
     match (short.map(format_bytes), failing) {
         _ if is_cut_off => format!(" That is because the primary {CUT_OFF}."),
         (Some(limit), Some(_)) => format!(" That is probably because the primary {CUT_OFF} ({limit})."),

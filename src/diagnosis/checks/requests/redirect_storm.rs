@@ -16,6 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.",
     evaluate: |context| context.evaluate_counters(evaluate_node),
+    causes.is_about_own_node: true,
     sources: &[Source::Info("total_error_replies")],
     alerting.min_clear_time: minutes(2),
     hurts_clients: true,

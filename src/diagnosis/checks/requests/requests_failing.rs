@@ -27,6 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(2),
     summary: "Failing requests: applications get errors, or fewer requests succeed than expected.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     explains: &["redirect_storm"],
     sources: &[Source::Info("total_error_replies")],
     hurts_clients: true,

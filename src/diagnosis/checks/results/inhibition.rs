@@ -10,6 +10,20 @@ use rce_cluster::model::finding::Severity;
 /// For how long an exporter without its state file continues the alerts of an earlier one. The rules read that far back.
 pub const MAX_INHERITED_AGE: Duration = Duration::from_secs(6 * 3600);
 
+/// The shortest time for which a symptom may outlast its cause while the cluster recovers.
+const MIN_RECOVERY_TIME: Duration = Duration::from_secs(60);
+
+/// For how long after its end a cause still explains a symptom that began during it. `hold` is the hold of the symptom.
+pub fn find_recovery_time(hold: Duration) -> Duration {
+    hold.max(MIN_RECOVERY_TIME)
+}
+
+/// Whether an alert of `cause` concerns only the alerts of `effect` that have the same label `redis_node`. A check that is P1 by
+/// default has one alert for all nodes of a shard, so its alert has no node to compare.
+pub fn compares_nodes(cause: &Check, effect: &Check) -> bool {
+    cause.severity != Severity::P1 && cause.explains_only_own_node(effect)
+}
+
 /// The labels of an alert that decide about inhibition.
 #[derive(Clone, Copy)]
 pub struct AlertLabels<'a> {
@@ -18,6 +32,8 @@ pub struct AlertLabels<'a> {
     pub severity: Severity,
     /// Empty if the alert concerns no single shard.
     pub shard: &'a str,
+    /// Empty if the alert concerns no single node.
+    pub node: &'a str,
 }
 
 impl AlertLabels<'_> {
@@ -32,10 +48,20 @@ impl AlertLabels<'_> {
             return false;
         }
 
-        if self.check.alerting.inhibits.contains(&target.check.code) {
-            return self.shard == target.shard;
+        if !self.check.can_inhibit(target.check) {
+            return false;
+        }
+
+        let is_newer_check = self.check.alerting.inhibits.contains(&target.check.code);
+        if is_newer_check || compares_nodes(self.check, target.check) {
+            return self.has_same_subject(target);
         }
         self.check.explains_finding(self.shard, target.check, target.shard)
+    }
+
+    /// Whether the alert of an effect is in the same shard, and on the same node if both checks are about their own nodes.
+    pub fn has_same_subject(self, effect: AlertLabels<'_>) -> bool {
+        self.shard == effect.shard && (self.node == effect.node || !compares_nodes(self.check, effect.check))
     }
 }
 

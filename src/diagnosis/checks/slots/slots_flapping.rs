@@ -123,6 +123,8 @@ fn build_finding(
         .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
         .with_evidence("last_at", context.time(last.began_at));
     finding.first_event_at = gaps.iter().map(|gap| gap.began_at).min();
+    finding.over_since =
+        Some(last.began_at.plus(Duration::try_from_secs_f64(last.seconds).unwrap_or_default()));
 
     let mut restarts = list_restarts(context, &owner.shard);
     restarts.retain(|restart| gaps.iter().any(|gap| gap.overlaps(restart)));
