@@ -2,10 +2,12 @@
 //!
 //! Other subjects may compute the impact of their findings, and ask which primaries refuse all commands.
 
+mod claimants;
 mod failing_slots;
 mod refusing_primaries;
 mod served_clients;
 
+pub(super) use claimants::{Claimants, is_on_losing_side};
 pub(super) use failing_slots::{
     confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
     slots_failing_with,

@@ -3,6 +3,7 @@
 mod addresses;
 mod alerts;
 mod all_checks;
+mod causes;
 mod check_groups;
 mod configured_alerts;
 mod connections;

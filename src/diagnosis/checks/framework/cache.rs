@@ -11,6 +11,8 @@ use rce_cluster::model::slots::SlotSet;
 pub(in crate::checks) struct AnswerCache {
     /// The slots that working primaries refuse while others are uncovered.
     pub(in crate::checks) refused_slots: OnceCell<SlotSet>,
+    /// Whether a majority of the voting primaries reach each other, and at least one owner of slots serves commands.
+    pub(in crate::checks) is_cluster_up: OnceCell<bool>,
     /// By index of the partition.
     pub(in crate::checks) sides_with_quorum: OnceCell<Vec<bool>>,
     /// The number of nodes with `tls-cluster yes`, and of all that report the setting.

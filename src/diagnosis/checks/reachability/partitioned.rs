@@ -14,7 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.",
     evaluate: evaluate,
-    explains: &["node_suspected", "slot_maps_disagree", "commands_refused"],
+    explains: &["node_suspected", "slot_maps_disagree"],
     sources: &[Source::Gossip],
     causes.is_cluster_wide: true,
     inputs.in_paste: Some((Reads::Rows, Clearing::WithAllTables)),

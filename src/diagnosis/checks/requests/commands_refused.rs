@@ -6,7 +6,7 @@
 //!
 //! Or primaries refuse all commands, whether clients try or not: see the module `cluster_state`. Or they have paused writes.
 //!
-//! CLUSTERDOWN is the state of the whole cluster, which any node may report: such a finding concerns no single node. If only
+//! CLUSTERDOWN is usually the state of the whole cluster: see the module `scope`. If only
 //! a replica replies so, `requests_failing` reports that.
 //!
 //! OOM, MISCONF and NOREPLICAS refuse writes, which only primaries with slots accept. MISCONF also refuses PINGs, which are no
@@ -14,6 +14,7 @@
 
 mod cluster_state;
 pub(super) mod paused_writes;
+mod scope;
 
 use super::failure_causes::{evaluate_requests, find_uncounted_errors};
 use super::refusal_rates::{list_paged_refusals, rate_of_refusals};
@@ -22,6 +23,7 @@ use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_hidden_owners;
 use rce_trackers::requests::ErrorLevel;
+use scope::{RefusalScope, find_refusal_scope};
 
 pub static CHECK: Check = check! {
     code: "commands_refused",
@@ -29,6 +31,7 @@ pub static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.",
     evaluate: evaluate,
+    causes.is_about_own_node: true,
     explains: &["requests_failing"],
     steps.shares_steps_of: Some("requests_failing"),
     sources: &[Source::Info("total_error_replies")],
@@ -47,6 +50,11 @@ pub static CHECK: Check = check! {
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let is_about_other_node = !finding.subject.nodes.is_empty() && !away.has_subject(finding);
+    if is_about_other_node {
+        return false;
+    }
+
     [situation::SLOTS_HAVE_NO_LIVE_OWNER, situation::PRIMARIES_ARE_CUT_OFF].contains(&finding.situation)
         && away.list().any(Member::is_primary)
 }
@@ -54,7 +62,14 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
     let state = context.evaluate_counters(evaluate_node);
-    findings.extend_from_slice(state.findings());
+    for counted in state.findings() {
+        // The finding about the state of a node also tells why it refuses commands.
+        let is_told =
+            counted.subject.shard.is_some() && findings.iter().any(|it| it.subject == counted.subject);
+        if !is_told {
+            findings.push(counted.clone());
+        }
+    }
     findings.extend(paused_writes::find_paused_owners(context));
     if !findings.is_empty() {
         return CheckState::Firing(findings);
@@ -86,16 +101,21 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
 
+    let subject = match refused[..] {
+        [("CLUSTERDOWN", ..)] => match find_refusal_scope(context, node.member) {
+            RefusalScope::Cluster => Subject::cluster(),
+            RefusalScope::Node => Subject::node(node.member),
+            RefusalScope::SplitBrain => return Clear,
+        },
+        _ => Subject::node(node.member),
+    };
+
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
     let headline = match refused[..] {
         [("OOM", rate, _)] => describe_full_memory(node, rate),
         _ => format!("Commands refused by {node}: {}.", rates.join(", ")),
     };
     let rates = refused.iter().map(|(kind, rate, _)| (kind, PerSecond(*rate)));
-    let subject = match refused[..] {
-        [("CLUSTERDOWN", ..)] => Subject::cluster(),
-        _ => Subject::node(node.member),
-    };
 
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
     // No setting lets it accept writes that its AOF does not take.

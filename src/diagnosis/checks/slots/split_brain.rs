@@ -8,7 +8,7 @@
 //! Two servers with the same node id count, too: see `duplicate_ids`.
 
 use crate::checks::framework::remembered::measure_own_writes;
-use crate::checks::impact::measure_impact;
+use crate::checks::impact::{Claimants, measure_impact};
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use rce_cluster::model::impact::Effect;
@@ -26,7 +26,6 @@ pub static CHECK: Check = check! {
         "node_suspected",
         "node_failed",
         "membership_disagrees",
-        "commands_refused",
     ],
     required_replies: RequiredReplies::Nothing,
     steps.ends_split_brain: true,
@@ -61,7 +60,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSet, polls: usize) -> Finding {
-    let (winner, loser) = if pair.0.config_epoch >= pair.1.config_epoch { pair } else { (pair.1, pair.0) };
+    let Claimants { winner, loser } = Claimants::from_pair(pair);
     let lost = measure_own_writes(context, loser, winner);
     let loser_keys = loser.keys();
     let loss = if winner.keys() == Some(0) && loser_keys.is_some_and(|keys| keys > 0) {
@@ -79,8 +78,11 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         if is_empty { "copy its files to a safe place: it has no keys in memory" } else { "save its keys" };
     let noun = if slots.len() == 1 { "slot has" } else { "slots have" };
     let headline = format!("Split brain: {} {noun} two primaries, {winner} and {loser}.", slots.len());
+    // This finding reports that harm in the place of `commands_refused`.
+    let refusal =
+        if takes_writes == Some(false) { format!(" {loser} refuses commands.") } else { String::new() };
     let details = format!(
-        "When the network heals, {loser} loses {loss}. Before that, {first_action}. The two claim {slots} with \
+        "When the network heals, {loser} loses {loss}. Before that, {first_action}.{refusal} The two claim {slots} with \
          epoch {} and epoch {}.",
         winner.config_epoch, loser.config_epoch
     );

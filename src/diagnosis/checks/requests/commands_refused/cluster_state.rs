@@ -6,6 +6,7 @@
 //! to five seconds by its wall clock. If it still reports `fail` later, its clock was set back: it waits until the clock reaches
 //! the old time, although all its peers are healthy.
 
+use super::scope::{RefusalScope, find_missing_slots, find_refusal_scope};
 use crate::checks::failover::{group_candidates, is_failover_under_way};
 use crate::checks::impact::{
     REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries, measure_impact,
@@ -50,13 +51,29 @@ impl FailStateReason {
     }
 }
 
-/// The findings about these primaries, one for each reason.
+/// The findings about these primaries, one for each reason. A primary that refuses commands while the cluster is up has its own.
 pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
     if is_failover_under_way(context) {
         return Vec::new();
     }
-    let by_reason = group_by(lastingly_refusing_primaries(context), |primary| find_reason(context, primary));
-    by_reason.into_iter().map(|(reason, primaries)| build_finding(context, reason, &primaries)).collect()
+
+    let mut findings = Vec::new();
+    let mut together = Vec::new();
+    for primary in lastingly_refusing_primaries(context) {
+        match find_refusal_scope(context, primary) {
+            RefusalScope::Cluster => together.push(primary),
+            RefusalScope::Node => {
+                let finding = build_finding(context, find_reason(context, primary), &[primary]);
+                findings.push(Finding { subject: Subject::node(primary), ..finding });
+            }
+            RefusalScope::SplitBrain => {}
+        }
+    }
+
+    for (reason, primaries) in group_by(together, |primary| find_reason(context, primary)) {
+        findings.push(build_finding(context, reason, &primaries));
+    }
+    findings
 }
 
 /// Why it is not known yet whether a primary refuses commands for longer than after a start or during a failover: it did so in its
@@ -98,14 +115,6 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
         return FailStateReason::ClockSetBack;
     }
     FailStateReason::Waiting
-}
-
-/// The slots for which a primary refuses all commands: those without an owner in its node table, or with one flagged FAIL.
-fn find_missing_slots(primary: &Member) -> SlotSet {
-    match primary.setting("cluster-require-full-coverage") {
-        Some("no") => SlotSet::new(),
-        _ => primary.find_slots_without_live_owner(),
-    }
 }
 
 /// Seconds until the clock of a server reaches the time of its start, if it was set back to before that.
