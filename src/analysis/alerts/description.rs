@@ -101,6 +101,13 @@ impl<'a> Description<'a> {
         Self { problem: (result, finding), cause: poll.causes.find_root(result, finding), poll }
     }
 
+    /// Whether the steps are those of another check.
+    pub(super) fn has_other_cause(&self) -> bool {
+        let (own, _) = self.problem;
+        let (cause, _) = self.cause;
+        !cause.check.is(own.check)
+    }
+
     /// Whether one of these alerts has had the same steps before: that of its group, or that of an effect in the same shard.
     pub(super) fn is_told_by(&self, alerts: &[Alert]) -> bool {
         let (result, own) = self.problem;

@@ -34,6 +34,8 @@ pub(super) struct AlertText {
     parts: Parts,
     guard: Option<(&'static str, &'static str)>,
     is_told: bool,
+    /// Whether the steps are those of another finding.
+    has_steps_of_cause: bool,
     /// When the parts were written.
     written_at: MonotonicTime,
     /// When the text last could change.
@@ -59,6 +61,7 @@ impl AlertText {
             parts,
             guard: description.find_guard(),
             is_told,
+            has_steps_of_cause: description.has_other_cause(),
             written_at: view.polled_at,
             renewed_at: view.polled_at,
             problem: Problem::new(result.check, finding, view),
@@ -82,6 +85,8 @@ impl AlertText {
     }
 
     /// Writes the text again if it is old enough. Until then there is none if its steps might delete the last copy of some keys.
+    ///
+    /// A text with the steps of a cause is written again as soon as no cause is left, because the alert is then sent with it.
     pub(super) fn renew(&mut self, description: &Description<'_>) {
         let (result, finding) = description.problem;
         let now = description.poll.view.polled_at;
@@ -90,7 +95,8 @@ impl AlertText {
         self.end = None;
         self.end_since = None;
 
-        if now.duration_since(self.renewed_at) < MIN_TIME {
+        let has_lost_cause = self.has_steps_of_cause && !description.has_other_cause();
+        if now.duration_since(self.renewed_at) < MIN_TIME && !has_lost_cause {
             if description.find_guard().is_some_and(|guard| Some(guard) != self.guard) {
                 self.alarm = None;
             }
@@ -99,6 +105,7 @@ impl AlertText {
 
         let (shown, parts) = description.write(self.is_told);
         self.guard = description.find_guard();
+        self.has_steps_of_cause = description.has_other_cause();
         self.renewed_at = now;
 
         let is_recent = result.severity != Severity::P1 && now.duration_since(self.written_at) < MAX_AGE;

@@ -82,6 +82,20 @@ fn resync_loop_that_has_ended_does_not_explain_the_lag() {
 }
 
 #[test]
+fn lag_is_never_sent_with_the_steps_of_a_resync_loop_that_has_ended() {
+    for last_sync in [60, 80, 100] {
+        let first_poll_without_loop = (last_sync..300)
+            .step_by(INTERVAL as usize)
+            .map(|end| poll_until(end, |second| lag_and_sync(second, 20, last_sync)))
+            .find(|checked| list_due(checked, "resync_loop").is_empty())
+            .unwrap();
+
+        let text = list_due(&first_poll_without_loop, "replication_lag_critical")[0].text.clone().unwrap();
+        assert!(!text.contains("resync_loop"), "{text}");
+    }
+}
+
+#[test]
 fn end_of_a_resync_loop_does_not_call_that_loop_open() {
     let checked = poll_until(180, |second| lag_and_sync(second, 20, 80));
 

@@ -251,19 +251,15 @@ fn symptom_that_recovers_after_its_cause_sends_no_message() {
     let mut pairs = 0;
     for cause in CHECKS {
         for symptom in cause.explains.iter().map(|code| find_check(code)) {
-            if cause.severity > symptom.severity {
-                continue;
-            }
             let repair = 1500;
+            let symptom_seconds = cause.hold.as_secs() + INTERVAL..repair + RECOVERY - INTERVAL;
             let problems = vec![
                 Problem::new(cause.code, 1, 1, INTERVAL..repair),
-                Problem::new(
-                    symptom.code,
-                    1,
-                    1,
-                    cause.hold.as_secs() + INTERVAL..repair + RECOVERY - INTERVAL,
-                ),
+                Problem::new(symptom.code, 1, 1, symptom_seconds),
             ];
+            if !problems[0].is_cause_of(&problems[1]) {
+                continue;
+            }
 
             let night = Night::play(problems);
 
