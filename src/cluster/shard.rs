@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `presence.rs`, `liveness.rs` | Who reaches a node, and does it still work? |
 //! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? How many keys must be missing for a loss? |
+//! | `caches.rs` | Is a node a cache, which loses keys by design? |
 //! | `missing_keys.rs` | Does a replica lack keys that its offset promises? |
 //! | `loaded_keys.rs` | With which keys has a server started? |
 //! | `histories.rs` | Has a history writes that a node lacks? |
@@ -16,6 +17,7 @@
 //! | `setting_effects.rs` | Would a new value of a setting harm a node? |
 
 mod absent_nodes;
+mod caches;
 mod capacity;
 mod copies;
 mod election;
@@ -31,6 +33,7 @@ mod setting_effects;
 mod votes;
 
 pub use absent_nodes::{is_absent, list_absent_nodes};
+pub use caches::{find_cached_keys, is_cache};
 pub use capacity::{MemoryUse, list_weaknesses};
 pub use copies::{
     FLUSHES, KeyShortage, compare_copies, count_extra_keys, find_key_shortage, find_root, find_winner,

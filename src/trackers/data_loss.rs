@@ -6,6 +6,7 @@ mod absences;
 mod client_writes;
 mod flushes;
 mod kept_keys;
+mod key_counts;
 mod last_writes;
 mod lost_keys;
 mod lost_writes;

@@ -44,10 +44,4 @@ impl NodeSnapshot {
     pub fn eviction(&self) -> Option<Eviction> {
         Eviction::from_info(self.info.as_deref().ok()?)
     }
-
-    /// Whether the server may evict any key.
-    #[doc(hidden)]
-    pub fn is_cache(&self) -> bool {
-        self.eviction() == Some(Eviction::AllKeys)
-    }
 }

@@ -114,7 +114,7 @@ impl FlushTracker {
     }
 
     fn update_node(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
-        let now = KeyspaceReading::new(member, snapshot, view.polled_at);
+        let now = KeyspaceReading::new(view, member, snapshot);
         let mut known = self.nodes.remove(&member.id);
         let is_same_process = match &mut known {
             Some(known) => known.process.follow(snapshot),

@@ -4,9 +4,9 @@
 //! After a restart or a promotion all keys of the two processes are compared, which INFO shows at once. Slots that go to
 //! another shard need counts by slot: see `moved_slots`.
 //!
-//! A process that keeps its slots loses keys only by commands, expiry and eviction, which are no loss. Keys that the server
-//! may evict do not count, because a cache refills. Neither do keys that expire within ten minutes, or that expired while their
-//! server was down. A new holder that has all writes of the old one has lost nothing either: see `continuity`.
+//! A process that keeps its slots loses keys only by commands, expiry and eviction, which are no loss. `key_counts` decides
+//! which keys count. Those that expired while their server was down do not.
+//! A new holder that has all writes of the old one has lost nothing either: see `continuity`.
 
 mod continuity;
 pub(super) mod facts;
@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::key_counts::{KeyCounts, LastingKeys, count_lasting_keys};
 use super::position::Position;
 use crate::counters::Process;
 use crate::previous_poll::PreviousPoll;
@@ -25,61 +26,36 @@ use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
-use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::shard::{has_started_without_file, is_loss, is_most_lost};
+use rce_cluster::shard::{count_keys_at_start, has_started_without_file, is_loss, is_most_lost};
 
 /// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
 /// written again, or the application lives without them.
 const MAX_LOSS_AGE: f64 = 86_400.0;
 
-/// Keys with a shorter time to live, in seconds, do not count: they would soon be gone anyway.
-const MIN_TIME_TO_LIVE: f64 = 600.0;
-
 /// Keys that had expired when a server last loaded a data set.
 const EXPIRED_AT_LOAD: &str = "rdb_last_load_keys_expired";
 
-/// Keys that the server may not evict.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct KeyCounts {
-    /// The server may evict any key.
-    is_cache: bool,
-    without_ttl: u64,
-    /// For each database: number of keys with a time to live, and its average in seconds.
-    with_ttl: Vec<(u64, f64)>,
+/// What is lost if the new holder of some slots has no keys.
+struct PossibleLoss {
+    keys: LastingKeys,
+    held_until: Option<MonotonicTime>,
+    cause: LossCause,
 }
 
-impl KeyCounts {
-    fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
-        let info = snapshot.info.as_ref().ok()?;
-        let eviction = Eviction::from_info(info);
-        let mut counts = Self { is_cache: snapshot.is_cache(), ..Self::default() };
-        if counts.is_cache {
-            return Some(counts);
-        }
-
-        for database in &snapshot.databases {
-            let lasting = database.keys.saturating_sub(database.expiring_keys);
-            counts.without_ttl = counts.without_ttl.saturating_add(lasting);
-            if eviction != Some(Eviction::KeysWithTtl) {
-                counts.with_ttl.push((database.expiring_keys, database.average_ttl_ms as f64 / 1e3));
-            }
-        }
-        Some(counts)
+impl PossibleLoss {
+    /// The loss of a holder of which so many keys are accounted for; `None` if they are enough.
+    fn confirm(&self, keys: u64, seen_at: MonotonicTime) -> Option<DataLoss> {
+        is_loss(self.keys.all, keys).then(|| DataLoss {
+            keys_before: self.keys.all,
+            held_until: self.held_until,
+            seen_at,
+            cause: self.cause,
+            may_be_cache: !is_loss(self.keys.protected, keys),
+        })
     }
-
-    /// Number of keys that should still be there after this time.
-    fn remaining_after(&self, seconds: f64) -> u64 {
-        let remaining = self.with_ttl.iter().filter(|(_, ttl)| *ttl >= seconds + MIN_TIME_TO_LIVE);
-        remaining.map(|(keys, _)| keys).fold(self.without_ttl, |sum, keys| sum.saturating_add(*keys))
-    }
-}
-
-/// The keys of a node that it may not evict, and that do not expire soon.
-pub(super) fn count_lasting_keys(snapshot: &NodeSnapshot) -> Option<u64> {
-    Some(KeyCounts::from_snapshot(snapshot)?.remaining_after(0.0))
 }
 
 /// An owner of slots, and the keys in them at its last reply.
@@ -173,15 +149,14 @@ impl DataLossTracker {
         }
         let Some(snapshot) = &member.snapshot else { return };
         let Some(total) = member.count_shard_keys() else { return };
-        let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
+        let Some(keys) = KeyCounts::from_snapshot(view, snapshot) else { return };
 
         let last = self.owners.remove(&member.id);
         let possible_loss = match &last {
             Some(last) => last.possible_loss(view, member, snapshot),
-            None => keys_on_cut_off_replica(view, member, snapshot).map(|keys_before| DataLoss {
-                keys_before,
+            None => keys_on_cut_off_replica(view, member, snapshot).map(|keys| PossibleLoss {
+                keys,
                 held_until: None,
-                seen_at: view.polled_at,
                 cause: LossCause::Restart,
             }),
         };
@@ -194,9 +169,9 @@ impl DataLossTracker {
             held = total.max(snapshot.count_loaded_keys().unwrap_or(0));
             as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
         }
-        let new_loss = possible_loss.filter(|loss| {
-            let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
-            is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
+        let new_loss = possible_loss.and_then(|loss| {
+            let expired = count_expired(member, snapshot, loss.cause, last.as_ref());
+            loss.confirm(held.max(as_replica).saturating_add(expired), view.polled_at)
         });
 
         let moved_in = last.as_ref().map_or(0, |last| last.count_moved_in(member, total));
@@ -205,13 +180,17 @@ impl DataLossTracker {
             is_most_lost(loss.keys_before, held.saturating_add_signed(moved_in.saturating_neg()))
         });
 
+        let moved_in = if open_loss.is_some() { moved_in } else { 0 };
+        // The earlier loss stays, unless only the new one is certainly no cache.
+        let loss = [open_loss, new_loss].into_iter().flatten().min_by_key(|loss| loss.may_be_cache);
+
         let owner = SlotOwner {
             holder: Holder::Process(Process::from_snapshot(snapshot)),
             slots: member.slots.clone(),
             replied_at: view.polled_at,
-            moved_in: if open_loss.is_some() { moved_in } else { 0 },
+            moved_in,
             position: Position::from_member(member, view.polled_at),
-            loss: if keys.is_cache { None } else { open_loss.or(new_loss) },
+            loss: if keys.is_cache { None } else { loss },
             last_reply: LastReply::from_owner(view, member),
             keys,
             total,
@@ -222,15 +201,20 @@ impl DataLossTracker {
 
 /// The keys of a restarted server that have expired: before it loaded an RDB file, or since it loaded an AOF. The average time to
 /// live does not show them if short and long lives are mixed.
-fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOwner>, total: u64) -> u64 {
+fn count_expired(
+    member: &Member,
+    snapshot: &NodeSnapshot,
+    cause: LossCause,
+    last: Option<&SlotOwner>,
+) -> u64 {
     if cause != LossCause::Restart {
         return 0;
     }
 
-    let with_ttl =
-        last.map(|last| last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add));
-    // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
-    let assumed = if total > 0 { with_ttl } else { None };
+    let with_ttl = last.map(|last| last.keys.count_with_ttl());
+    // Redis 6.2 does not count them. If it may have loaded its keys from a file, all with a time to live may have expired.
+    let has_keys = member.count_shard_keys().is_some_and(|keys| keys > 0);
+    let assumed = if has_keys && count_keys_at_start(member) != Some(0) { with_ttl } else { None };
     let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(assumed).unwrap_or(0);
     // The others that have expired since are new keys.
     let since = snapshot.unsigned("expired_keys").unwrap_or(0).min(with_ttl.unwrap_or(u64::MAX));
@@ -260,7 +244,7 @@ impl SlotOwner {
         view: &ClusterView,
         member: &Member,
         snapshot: &NodeSnapshot,
-    ) -> Option<DataLoss> {
+    ) -> Option<PossibleLoss> {
         let position = self.position.as_ref();
         let cause = match &self.holder {
             Holder::Process(before) if before.has_sent(snapshot) => return None,
@@ -272,19 +256,14 @@ impl SlotOwner {
 
         // One slot that has left meanwhile may have had all keys.
         let has_all_slots = self.slots.difference(&member.slots).is_empty();
-        let keys_before = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));
-        has_all_slots.then_some(DataLoss {
-            keys_before,
-            held_until: Some(self.replied_at),
-            seen_at: view.polled_at,
-            cause,
-        })
+        let keys = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));
+        has_all_slots.then_some(PossibleLoss { keys, held_until: Some(self.replied_at), cause })
     }
 }
 
 /// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
 /// before, if no earlier poll shows it. It counts only if the primary has loaded no file, or one that is older than the replica.
-fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<u64> {
+fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<LastingKeys> {
     let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
         let link = replica.link()?;
@@ -298,9 +277,9 @@ fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnaps
         if !has_older_file && !has_started_without_file(primary) {
             return None;
         }
-        count_lasting_keys(replica.snapshot.as_deref()?)
+        count_lasting_keys(view, replica.snapshot.as_deref()?)
     });
-    keys.max()
+    keys.max_by_key(|keys| (keys.protected, keys.all))
 }
 
 /// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then

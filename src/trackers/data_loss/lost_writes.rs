@@ -5,7 +5,8 @@
 //! that offset or beyond it, and has run write commands of clients afterwards. The offsets alone prove nothing, because pings and
 //! expiries advance them, too. The writes of the last moment before a failover lie between two readings, so they prove no loss.
 //!
-//! Nothing is reported for a cache, or if somebody has saved the keys of the old primary with `DUMP` or `BGSAVE`.
+//! Nothing is reported for a cache, or for the writes after which somebody has saved the keys of the old primary with `DUMP` or
+//! `BGSAVE`.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,9 +14,10 @@ use super::client_writes::{CHANGES, count_write_calls};
 use crate::counters::{Readings, Window};
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::shard::Histories;
+use rce_cluster::shard::{Histories, is_cache};
 
 /// Number of marks that are kept. Older ones lie further apart, which only lowers the proven number of writes.
 const MAX_MARKS: usize = 24;
@@ -37,6 +39,9 @@ pub struct LostWrites {
     pub until: MonotonicTime,
     /// The first poll that showed the loss.
     pub seen_at: MonotonicTime,
+    /// Whether the node was allowed to evict the keys, although it did not need to.
+    #[serde(default)]
+    pub may_be_cache: bool,
 }
 
 /// The successful calls of a node.
@@ -92,10 +97,11 @@ impl WriteHistory {
 
         let primary = view.primary_of(member).filter(|primary| primary.is_replicated_by(member))?;
         let as_primary = std::mem::take(self);
-        if snapshot.is_cache() {
+        if is_cache(view, snapshot) {
             return None;
         }
-        as_primary.find_loss(primary, view.polled_at)
+        let may_be_cache = snapshot.eviction() == Some(Eviction::AllKeys);
+        Some(LostWrites { may_be_cache, ..as_primary.find_loss(primary, view.polled_at)? })
     }
 
     /// The lowest number of write commands that have followed an offset.
@@ -169,18 +175,24 @@ impl WriteHistory {
 
     fn find_loss(&self, primary: &Member, now: MonotonicTime) -> Option<LostWrites> {
         let shared = self.find_last_shared_offset(Histories::from_replication(primary.replication()?))?;
-        let index = self.marks.iter().position(|mark| mark.offset >= shared)?;
+        let is_unsaved = |mark: &Mark| mark.offset >= shared && mark.calls.saves == self.calls.saves;
+        let index = self.marks.iter().position(is_unsaved)?;
         let first = self.marks[index];
+        let before = self.marks[index.saturating_sub(1)];
+        let has_saved = before.offset >= shared && before.calls.saves != first.calls.saves;
+        let kept = if has_saved { first.offset } else { shared };
+
         let (offset, until) = self.last;
         let loss = LostWrites {
             new_primary: primary.id,
-            commands: self.count_writes_after(shared),
-            bytes: offset.saturating_sub(shared),
-            after: self.marks[index.saturating_sub(1)].at,
+            commands: self.marks.last()?.calls.writes - first.calls.writes,
+            bytes: offset.saturating_sub(kept),
+            after: before.at,
             until,
             seen_at: now,
+            may_be_cache: false,
         };
-        (loss.commands > 0 && loss.bytes > 0 && self.calls.saves == first.calls.saves).then_some(loss)
+        (loss.commands > 0 && loss.bytes > 0).then_some(loss)
     }
 
     /// Where the history of the new primary leaves this one; `None` if its replication ids do not show that.

@@ -9,14 +9,17 @@
 use std::time::Duration;
 
 use super::client_writes::CHANGES;
-use super::lost_keys::count_lasting_keys;
+use super::key_counts::{LastingKeys, count_lasting_keys};
 use super::lost_writes::{LostWrites, WriteHistory};
 use crate::counters::Process;
 use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::shard::{Histories, MIN_LOST_KEYS, count_keys_at_start, find_winner, is_loss, is_most_lost};
+use rce_cluster::shard::{
+    Histories, MIN_LOST_KEYS, count_keys_at_start, find_winner, is_cache, is_loss, is_most_lost,
+};
 
 /// The highest offset that a server reports for its former history if it has loaded none.
 const NO_HISTORY: u64 = 1;
@@ -49,8 +52,7 @@ struct SaveReading {
     saves: Option<u64>,
     is_saving: bool,
     keys: u64,
-    /// The keys that it may not evict, and that do not expire soon.
-    lasting_keys: u64,
+    lasting_keys: LastingKeys,
 }
 
 /// The saves and the writes of one process within one replication history.
@@ -82,12 +84,12 @@ impl RollbackTracker {
         if member.is_loading() {
             return None;
         }
-        if own.role != Role::Primary || member.has_aof() || snapshot.is_cache() {
+        if own.role != Role::Primary || member.has_aof() || is_cache(view, snapshot) {
             *self = Self::default();
             return None;
         }
 
-        let now = SaveReading::from_snapshot(snapshot, own, view.polled_at)?;
+        let now = SaveReading::from_snapshot(view, snapshot, own)?;
         if let Some(saves) = &self.saves
             && !saves.process.has_sent(snapshot)
             && let Some(rollback) = saves.find_rollback(member, &now, writes)
@@ -118,23 +120,23 @@ impl Rollback {
 }
 
 impl SaveReading {
-    fn from_snapshot(snapshot: &NodeSnapshot, own: &Replication, at: MonotonicTime) -> Option<Self> {
+    fn from_snapshot(view: &ClusterView, snapshot: &NodeSnapshot, own: &Replication) -> Option<Self> {
         let (keys, _) = snapshot.count_keys()?;
         Some(Self {
-            at,
+            at: view.polled_at,
             offset: own.offset?,
             changes: snapshot.unsigned(CHANGES)?,
             saved_at: snapshot.unsigned("rdb_last_save_time"),
             saves: snapshot.unsigned("rdb_saves"),
             is_saving: snapshot.unsigned("rdb_bgsave_in_progress") == Some(1),
             keys,
-            lasting_keys: count_lasting_keys(snapshot)?,
+            lasting_keys: count_lasting_keys(view, snapshot)?,
         })
     }
 
-    /// Whether nearly all keys may be evicted, or expire soon.
-    fn is_cache(&self) -> bool {
-        self.lasting_keys < MIN_LOST_KEYS && is_most_lost(self.keys, self.lasting_keys)
+    /// Whether so many keys are a negligible part of all its keys.
+    fn are_few(&self, keys: u64) -> bool {
+        keys < MIN_LOST_KEYS && is_most_lost(self.keys, keys)
     }
 }
 
@@ -185,19 +187,24 @@ impl SaveHistory {
         if own.replid2 != self.replid && loaded <= NO_HISTORY {
             return None;
         }
-        if !self.has_writes_after(loaded) || self.last.is_cache() {
+        let lasting = self.last.lasting_keys;
+        if !self.has_writes_after(loaded) || self.last.are_few(lasting.all) {
             return None;
         }
 
+        let snapshot = restarted.snapshot_with_info()?;
+        let may_be_cache =
+            self.last.are_few(lasting.protected) || snapshot.eviction() == Some(Eviction::AllKeys);
+
         // The loss of most keys is a finding of its own, which ends when they are restored.
         let keys = count_keys_at_start(restarted).unwrap_or(0).max(now.keys);
-        if is_loss(self.last.lasting_keys, keys) {
+        if is_loss(if may_be_cache { lasting.all } else { lasting.protected }, keys) {
             return None;
         }
 
         let readings = [self.last_idle, self.before_save].into_iter().flatten();
         let in_file = readings.filter(|reading| reading.offset <= loaded).map(|reading| reading.at);
-        let uptime = restarted.snapshot_with_info()?.uptime_seconds().unwrap_or(0);
+        let uptime = snapshot.uptime_seconds().unwrap_or(0);
         let loss = LostWrites {
             new_primary: restarted.id,
             commands: writes.count_writes_after(loaded).max(1),
@@ -205,6 +212,7 @@ impl SaveHistory {
             after: in_file.chain(writes.find_time_before(loaded)).max().unwrap_or(self.first_save_at),
             until: now.at.minus(Duration::from_secs(uptime)).max(self.last.at),
             seen_at: now.at,
+            may_be_cache,
         };
         Some(Rollback { loss, replid: self.replid.clone(), offset: self.last.offset })
     }

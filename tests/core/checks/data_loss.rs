@@ -1,5 +1,6 @@
 //! Keys that are lost, flushed or at risk.
 
+mod caches;
 mod kept_keys;
 mod keys_flushed;
 mod lost_keys;

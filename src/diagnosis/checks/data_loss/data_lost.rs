@@ -9,6 +9,9 @@
 //!
 //! A loss of keys is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
+//!
+//! A node whose policy allows eviction, but which neither evicts nor is nearly full, may be a cache or not. Its losses page nobody:
+//! `keys_flushed` reports them.
 
 use super::last_copies::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
@@ -29,7 +32,31 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let losses = context.history.data_losses.iter();
+    let first_poll = "the first poll does not show how many keys there were before";
+    CheckState::from_findings(list_losses(context, false))
+        .or_unknown(find_unseen_restart(context))
+        .or_unknown(context.find_no_reply())
+        .or_unknown(context.is_first_poll().then_some(first_poll))
+}
+
+/// The findings for losses of data that may be a cache. There are none if this check is disabled.
+pub(super) fn list_losses_of_possible_caches(context: &Context<'_>) -> Vec<Finding> {
+    if !context.is_enabled(&CHECK) {
+        return Vec::new();
+    }
+
+    let mut findings = list_losses(context, true);
+    for finding in &mut findings {
+        finding.title = Some(CHECK.name_problem());
+        finding.summary += " The maxmemory-policy allows eviction, but the shard was not near a maxmemory. \
+                            If the keys are only a cache, there is nothing to do.";
+    }
+    findings
+}
+
+/// The findings for the losses of data that may be a cache, or for all others.
+fn list_losses(context: &Context<'_>, may_be_cache: bool) -> Vec<Finding> {
+    let losses = context.history.data_losses.iter().filter(|(_, loss)| loss.may_be_cache == may_be_cache);
     let owners = losses.filter_map(|(id, loss)| Some((context.view.member(*id)?, loss)));
     // A copy in the memory of a node can vanish at any moment, and one on a silent node when that returns. Backups can wait.
     let owners = owners.sorted_by_cached_key(|(owner, loss)| {
@@ -41,15 +68,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         )
     });
 
-    let first_poll = "the first poll does not show how many keys there were before";
-    let moved = context.history.moved_losses.iter().map(|loss| build_move_finding(context, loss));
-    let writes = context.view.members.iter().filter_map(|member| find_lost_writes(context, member));
-    CheckState::from_findings(
-        owners.map(|(owner, loss)| build_finding(context, owner, loss)).chain(moved).chain(writes),
-    )
-    .or_unknown(find_unseen_restart(context))
-    .or_unknown(context.find_no_reply())
-    .or_unknown(context.is_first_poll().then_some(first_poll))
+    let moved = context.history.moved_losses.iter().filter(|loss| loss.may_be_cache == may_be_cache);
+    let moved = moved.map(|loss| build_move_finding(context, loss));
+    let writes =
+        context.view.members.iter().filter_map(|member| find_lost_writes(context, member, may_be_cache));
+    owners.map(|(owner, loss)| build_finding(context, owner, loss)).chain(moved).chain(writes).collect()
 }
 
 /// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
@@ -121,11 +144,17 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }
 
-/// The finding for writes that a node has lost lately. A loss of most keys of the shard includes them.
-fn find_lost_writes(context: &Context<'_>, old: &Member) -> Option<Finding> {
+/// The finding for writes that a node has lost lately. A loss of most keys of the shard includes them, unless it is
+/// less urgent.
+fn find_lost_writes(context: &Context<'_>, old: &Member, may_be_cache: bool) -> Option<Finding> {
     let Seen { value: loss, age } = lost_writes(context, old.id) else { return None };
-    let is_included =
-        [old.id, loss.new_primary].iter().any(|id| context.history.data_losses.contains_key(id));
+    if loss.may_be_cache != may_be_cache {
+        return None;
+    }
+
+    let mut lost_keys =
+        [old.id, loss.new_primary].into_iter().filter_map(|id| context.history.data_losses.get(&id));
+    let is_included = lost_keys.any(|keys| may_be_cache || !keys.may_be_cache);
     if is_included || age > context.limits.failover_recent_seconds {
         return None;
     }

@@ -1,11 +1,15 @@
-//! FLUSHALL or FLUSHDB emptied a primary that is no cache within the last `flush_recent_seconds`: most of the removed keys had no
-//! time to live, and its policy is not `allkeys-*`. The condition is in the module `trackers::data_loss`.
+//! FLUSHALL or FLUSHDB emptied a primary that is no cache within the last `flush_recent_seconds`, and has removed keys that would not
+//! have expired soon. The condition is in the module `trackers::data_loss`.
+//!
+//! Or a shard has lost data as in `data_lost`, but that data may be a cache. In both cases only a person knows whether the keys are
+//! needed.
 //!
 //! Primaries that need the same steps share one finding, so that a flush of the whole cluster is one alert. The hold waits for
-//! those that the next poll shows. A shard for which `data_lost` fires is left to that check.
+//! those that the next poll shows. A shard that has lost its keys in another way gets only the finding for that loss.
 
 mod copies;
 
+use super::data_lost::list_losses_of_possible_caches;
 use crate::checks::framework::remembered::setting_before_change;
 use crate::checks::prelude::*;
 use copies::{Copies, Place};
@@ -16,8 +20,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     code: "keys_flushed",
     severity: Severity::P2,
     hold: seconds(10),
-    summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.",
+    summary: "Keys flushed or lost: a flush has emptied a primary, or a shard that may be a cache has lost data.",
     evaluate: evaluate,
+    steps.shares_steps_of: Some("data_lost"),
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
     hurts_clients: true,
@@ -44,7 +49,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let has_counts = context
         .replying_nodes()
         .any(|node| node.snapshot.command_stats.is_ok() && node.text("total_commands_processed").is_some());
-    CheckState::from_findings(groups.values().filter_map(|shards| build_finding(context, shards)))
+    let flushes = groups.values().filter_map(|shards| build_finding(context, shards));
+    CheckState::from_findings(flushes.chain(list_losses_of_possible_caches(context)))
         .or_unknown(context.find_no_reply())
         .or_unknown((!has_counts).then_some("no node reports the calls of its commands"))
         .or_unknown(context.is_first_poll().then_some("the first poll shows no change"))
@@ -88,7 +94,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
     );
     let details = describe_place(place, &holders, keys);
 
-    let finding = Finding::new(subject, headline)
+    let finding = Finding { title: Some("Keys flushed"), ..Finding::new(subject, headline) }
         .with_details(details)
         .with_magnitude(keys as f64)
         .in_situation(place.situation())

@@ -1,11 +1,13 @@
 //! The memory of a node that receives slots.
 
 use crate::checks::prelude::*;
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::shard::is_cache;
 
 /// The memory that counts when a node receives slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MigrationMemory {
-    /// The node may evict any key (`allkeys-*`): it is always at `maxmemory`, and makes space.
+    /// The node may evict any key, and its cluster is a cache: it makes space.
     Evicts,
     /// Its `maxmemory`, compared with what the server itself counts as used.
     OfNode {
@@ -47,7 +49,9 @@ pub fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -> Optio
         return Some(MigrationMemory::OfHost { used, size, nodes });
     };
 
-    if node.snapshot.is_cache() {
+    // A new node of a cache is still empty, so the other primaries show what its policy is meant for.
+    let may_evict = node.snapshot.eviction() == Some(Eviction::AllKeys);
+    if may_evict && context.replying_primaries().any(|primary| is_cache(context.view, primary.snapshot)) {
         return Some(MigrationMemory::Evicts);
     }
     Some(MigrationMemory::OfNode { used: node.counted_memory()?, size: maxmemory })

@@ -4,7 +4,7 @@
 //! The memory of a node is its `maxmemory`, compared with what the server itself counts as used; without `maxmemory`, the
 //! configured or reported memory of its host, which all nodes there share. The data still to come is the dataset of the
 //! source times the share of its keys left in the open slots, or times the share of its slots if keys were not counted. A
-//! target that may evict any key (`allkeys-*`) is always at `maxmemory` and makes room: it is skipped.
+//! target that may evict any key (`allkeys-*`) is skipped if a primary is a cache, because it makes room by design.
 
 use super::migration_memory::{MigrationMemory, estimate_migration_memory};
 use crate::checks::prelude::*;

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use rce_cluster::model::cluster_view::Member;
+use crate::data_loss::key_counts::KeyCounts;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::flush_command::FlushCommand;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::shard::{is_loss, is_most_lost};
+use rce_cluster::shard::{MIN_LOST_KEYS, is_cache, is_loss, is_most_lost};
 
 /// A fall by less than one in so many keys is everyday expiry and deletion.
 const SMALLEST_FALL: u64 = 10;
@@ -25,7 +26,7 @@ const SHORT_TIME: Duration = Duration::from_secs(120);
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Keys {
     all: u64,
-    /// Those without a time to live.
+    /// Those that are no cache, and that do not expire soon.
     lasting: u64,
 }
 
@@ -44,7 +45,7 @@ pub(super) struct KeyspaceReading {
     databases: Vec<(u32, Keys)>,
     /// Whether clients can select another database than the first.
     has_databases: bool,
-    /// Whether the server may evict any key.
+    /// Whether the server treats all keys as a cache.
     is_cache: bool,
     shard: Arc<str>,
     slots: u32,
@@ -54,9 +55,10 @@ pub(super) struct KeyspaceReading {
 }
 
 impl KeyspaceReading {
-    pub(super) fn new(member: &Member, snapshot: &NodeSnapshot, at: MonotonicTime) -> Self {
+    pub(super) fn new(view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) -> Self {
         let databases = snapshot.databases.iter().map(|database| {
-            let lasting = database.keys.saturating_sub(database.expiring_keys);
+            let counts = KeyCounts::from_databases(view, snapshot, std::slice::from_ref(database));
+            let lasting = counts.remaining_after(0.0).all;
             (database.number, Keys { all: database.keys, lasting })
         });
         let is_configured = match snapshot.unsigned_setting("cluster-databases") {
@@ -65,10 +67,10 @@ impl KeyspaceReading {
         };
 
         Self {
-            at,
+            at: view.polled_at,
             databases: databases.collect(),
             has_databases: is_configured || snapshot.has_keys_in_other_databases(),
-            is_cache: snapshot.is_cache(),
+            is_cache: is_cache(view, snapshot),
             shard: Arc::clone(&member.shard),
             slots: member.slots.len(),
             is_primary: member.is_primary(),
@@ -98,7 +100,7 @@ pub(super) struct Removal {
     in_flushed_databases: Keys,
     /// By how many keys their number fell; 0 for a small fall.
     fall: u64,
-    /// Whether the node served slots from keys that it may not evict.
+    /// Whether the node served slots and was no cache.
     is_store: bool,
     /// Whether most keys are gone, and neither expiry, eviction nor moved slots explain that.
     pub(super) is_unexplained: bool,
@@ -137,7 +139,8 @@ impl Removal {
     pub(super) fn count_keys(&self, command: FlushCommand) -> (u64, bool) {
         let removed = if command == FlushCommand::FlushAll { self.keys } else { self.in_flushed_databases };
         let is_emptied = is_most_lost(self.keys.all, self.keys.all.saturating_sub(removed.all));
-        (removed.all, self.is_store && is_emptied && removed.lasting > removed.all / 2)
+        let has_lasting_keys = removed.lasting >= MIN_LOST_KEYS || removed.lasting > removed.all / 2;
+        (removed.all, self.is_store && is_emptied && has_lasting_keys)
     }
 
     /// The polls before and after the fall; `None` without one.

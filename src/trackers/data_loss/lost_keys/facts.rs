@@ -40,7 +40,7 @@ impl KeyLoss {
 /// The process that owns some slots has changed, and most keys are gone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataLoss {
-    /// Number of keys before, without those that the server may evict or that would have expired.
+    /// Number of keys before, without those of a cache and those that would have expired.
     pub keys_before: u64,
     /// Time of the last poll that showed these keys; `None` if only a replica still shows them.
     pub held_until: Option<MonotonicTime>,
@@ -48,6 +48,10 @@ pub struct DataLoss {
     pub seen_at: MonotonicTime,
     /// What happened.
     pub cause: LossCause,
+    /// Whether it is a loss only with the keys that the server was allowed to evict, although it did not need to.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub may_be_cache: bool,
 }
 
 /// How a primary lost its keys.
@@ -79,4 +83,8 @@ pub struct MovedLoss {
     pub held_until: MonotonicTime,
     /// Time of the first poll that showed the loss.
     pub seen_at: MonotonicTime,
+    /// Whether the keys may be a cache, as in [`DataLoss`].
+    #[doc(hidden)]
+    #[serde(default)]
+    pub may_be_cache: bool,
 }

@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::count_keys;
 use super::facts::MovedLoss;
 use super::restored_slots::OpenLoss;
-use super::{KeyCounts, count_keys};
+use crate::data_loss::key_counts::KeyCounts;
 use crate::data_loss::orphaned_keys::OrphanedKeys;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -58,6 +59,9 @@ struct Holder {
 struct Move {
     /// What is lost if no key has arrived.
     loss: MovedLoss,
+    /// How many of these keys their owner was allowed to evict.
+    #[serde(default)]
+    evictable: u64,
     /// Whether no key can have left with the slots, because their owner is down.
     #[serde(rename = "has_failed")]
     is_without_keys: bool,
@@ -111,7 +115,13 @@ impl MoveTracker {
             let age = view.polled_at.seconds_since(moved.loss.seen_at);
             match self.count_arrived(&mut moved, view, &mut to_count) {
                 Some(arrived) if moved.is_loss(arrived, view, orphaned) => {
-                    self.losses.push(OpenLoss::new(MovedLoss { keys_after: arrived, ..moved.loss }));
+                    let protected = moved.loss.keys_before.saturating_sub(moved.evictable);
+                    let may_be_cache = !is_loss(protected, arrived);
+                    self.losses.push(OpenLoss::new(MovedLoss {
+                        keys_after: arrived,
+                        may_be_cache,
+                        ..moved.loss
+                    }));
                 }
                 Some(arrived)
                     if !is_loss(moved.loss.keys_before, arrived)
@@ -205,7 +215,9 @@ impl MoveTracker {
                 keys_after: 0,
                 held_until: holder.replied_at,
                 seen_at: now,
+                may_be_cache: false,
             },
+            evictable: 0,
             is_without_keys,
             before: self.holders.iter().map(|(id, holder)| (*id, holder.total)).collect(),
             latest: KeysByNode::new(),
@@ -214,9 +226,14 @@ impl MoveTracker {
             uncounted: SlotSet::new(),
         });
 
-        let outside_kept = holder.keys.remaining_after(unseen).saturating_sub(self.sum_counts(&kept));
         let is_all = kept.is_empty() && !holder.is_total_outdated;
-        let keys = if is_all { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
+        let in_kept_slots = self.sum_counts(&kept);
+        let in_moved_slots = if is_all { u64::MAX } else { self.sum_counts(&slots) };
+        let count_moved = |keys: u64| keys.saturating_sub(in_kept_slots).min(in_moved_slots);
+        let lasting = holder.keys.remaining_after(unseen);
+        let keys = count_moved(lasting.all);
+
+        moved.evictable = moved.evictable.saturating_add(keys - count_moved(lasting.protected));
         moved.loss.keys_before = moved.loss.keys_before.saturating_add(keys).min(moved.before[&id]);
         moved.loss.slots = moved.loss.slots.union(&slots);
         moved.unchanged_polls = 0;
@@ -264,7 +281,7 @@ impl MoveTracker {
             label: owner.label.clone(),
             shard: owner.shard.clone(),
             slots: owner.slots.clone(),
-            keys: KeyCounts::from_snapshot(snapshot)?,
+            keys: KeyCounts::from_snapshot(view, snapshot)?,
             total,
             replied_at: view.polled_at,
             has_failed: false,

@@ -100,8 +100,9 @@ fn flush_of_all_primaries_is_one_alert_although_it_spans_two_polls() {
 #[test]
 fn flush_of_a_cache_is_only_an_event() {
     let evicting = set(healthy(), &ALL, "maxmemory_policy", "allkeys-lru");
+    let evicting = set(evicting, &ALL, "evicted_keys", "5000");
     let expiring = |count| set(healthy(), &SHARD, "db0", &format!("keys=1000,expires={count},avg_ttl=9"));
-    for (before, fires) in [(evicting, false), (expiring(500), false), (expiring(499), true)] {
+    for (before, fires) in [(evicting, false), (expiring(901), false), (expiring(900), true)] {
         assert_eq!(judge(&before, &flushed(before.clone(), &SHARD, "flushdb", 0)), (vec![1000], fires));
     }
 }

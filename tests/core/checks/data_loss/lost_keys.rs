@@ -165,6 +165,7 @@ fn keys_that_were_deleted_moved_or_evicted_are_not_lost() {
         ("noeviction", "keys=1009,expires=1009,avg_ttl=30000"),
     ] {
         let cache = before.clone().info("m1", "maxmemory_policy", policy).info("m1", "db0", keyspace);
+        let cache = cache.info("m1", "evicted_keys", "5000");
         assert!(is_clear(&[cache.clone(), restarted(cache, "m1", 0)]), "{policy}");
     }
     // Sessions, and keys that an eviction cannot remove.

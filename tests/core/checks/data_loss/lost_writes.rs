@@ -1,7 +1,7 @@
 //! Writes that a primary has accepted, and that are gone when it copies its successor.
 
 use crate::checks::incidents::find_only_incident;
-use crate::checks::polls::{healthy, on_all};
+use crate::checks::polls::{healthy, info_on_all};
 use crate::checks::timeline::{Timeline, failed};
 use crate::common::scenario::{CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -78,7 +78,7 @@ fn writes_that_the_successor_never_received_are_reported_and_recorded() {
 
 #[test]
 fn failover_loses_no_writes_without_proof() {
-    let cache = on_all(healthy(), |it, name| it.info(name, "maxmemory_policy", "allkeys-lru"));
+    let cache = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru"), ("used_memory", "990000000")]);
     let saved = |last| count_calls(demote(last, 10_000), "dump", 500);
     for (what, checked) in [
         ("the replica has all writes", play(&healthy(), write, |last| demote(last, 50_000))),
@@ -115,4 +115,24 @@ fn writes_to_a_promoted_replica_are_lost_if_the_old_primary_keeps_the_slots() {
     let checked =
         play(&promoted, write, |last| demote(last, 0).info("r1", "master_replid2", &"0".repeat(40)));
     assert_eq!(evidence(checked.finding(CODE), "writes_lost"), "1000");
+}
+
+#[test]
+fn lost_writes_of_a_node_that_only_may_evict_are_a_ticket() {
+    let store = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru")]);
+
+    let checked = play(&store, write, |last| demote(last, 0));
+
+    assert!(checked.is_clear(CODE));
+    assert_eq!(checked.finding("keys_flushed").situation, "writes_were_discarded");
+}
+
+#[test]
+fn save_excuses_only_the_writes_before_it() {
+    let write_and_save: Work =
+        |cluster, poll| count_calls(write(cluster, poll), "bgsave", u64::from(poll >= 4));
+
+    let checked = play(&healthy(), write_and_save, |last| demote(last, 0));
+
+    assert_eq!(evidence(checked.finding(CODE), "writes_lost"), "600");
 }

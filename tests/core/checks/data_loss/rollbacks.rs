@@ -1,6 +1,6 @@
 //! Primaries that restart from a snapshot, and keep their slots.
 
-use crate::checks::polls::{healthy, on_all};
+use crate::checks::polls::{healthy, info_on_all};
 use crate::checks::timeline::{Timeline, restarted};
 use crate::common::scenario::{CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -76,7 +76,7 @@ fn writes_are_lost_only_when_the_replica_has_copied_the_snapshot() {
 
 #[test]
 fn restart_that_loses_no_lasting_write_is_quiet() {
-    let cache = on_all(healthy(), |it, name| it.info(name, "maxmemory_policy", "allkeys-lru"));
+    let cache = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru"), ("used_memory", "990000000")]);
     let expiring = healthy().info("m1", "db0", "keys=16727,expires=16720,avg_ttl=30000");
     let with_aof = load(&healthy(), SAVED).info("m1", "aof_enabled", "1");
     for (what, checked) in [
@@ -88,4 +88,14 @@ fn restart_that_loses_no_lasting_write_is_quiet() {
     ] {
         assert!(checked.is_clear(CODE), "{what}");
     }
+}
+
+#[test]
+fn old_snapshot_of_a_node_that_only_may_evict_is_a_ticket() {
+    let store = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru")]);
+
+    let checked = play(&store, 100, SAVED);
+
+    assert!(checked.is_clear(CODE));
+    assert_eq!(checked.finding("keys_flushed").situation, "restarted_from_old_snapshot");
 }
