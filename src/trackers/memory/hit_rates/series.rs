@@ -20,8 +20,10 @@ const MAX_STEPS: usize = 240;
 
 /// A decrease ends when the hit rate is so close to the usual one.
 const MAX_REMAINING_DECREASE: f32 = 0.03;
-/// Seconds after which a lower hit rate is the usual one.
-const MAX_DECREASE_SECONDS: f64 = 6.0 * 3600.0;
+/// Seconds after which a lower hit rate is the usual one, if evictions no longer explain it.
+const MAX_UNEXPLAINED_SECONDS: f64 = 6.0 * 3600.0;
+/// Seconds after which any lower hit rate is the usual one. People have then seen its alert for a week, and have left the cache as it is.
+const MAX_DECREASE_SECONDS: f64 = 7.0 * 86_400.0;
 /// Longest time over which the hit rate during a decrease is measured, in seconds.
 const MAX_RECENT_SECONDS: f32 = 1200.0;
 
@@ -177,7 +179,9 @@ impl Series {
             _ => decrease.hit_rate,
         };
         let is_back = self.is_enough(recent) && decrease.usual - hit_rate < MAX_REMAINING_DECREASE;
-        if is_back || now.seconds_since(decrease.since) > MAX_DECREASE_SECONDS {
+        let is_explained = decrease.lost_keys.is_some() || recent.evicted > 0.0;
+        let longest = if is_explained { MAX_DECREASE_SECONDS } else { MAX_UNEXPLAINED_SECONDS };
+        if is_back || now.seconds_since(decrease.since) > longest {
             // The low steps would otherwise be found again, or hide the next decrease.
             *self = Self { usual: recent, ..Self::default() };
         } else {

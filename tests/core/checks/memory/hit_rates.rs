@@ -142,6 +142,25 @@ fn collapse_is_found_within_two_minutes_and_lasts_until_the_hit_rate_is_back() {
 }
 
 #[test]
+fn lower_hit_rate_becomes_usual_after_a_week_or_after_six_hours_without_evictions() {
+    const HOUR: u64 = 3600;
+    let low = [(100.0, 0.4)];
+    for (evicts, hours, findings) in [(true, 7, 1), (true, 7 * 24 + 1, 0), (false, 7, 0)] {
+        let mut cache = Cache::warm();
+        cache.await_findings(1, 120, &low);
+
+        cache.evicts = evicts;
+        for _ in 0..hours {
+            cache.timeline.seconds += HOUR;
+            cache.poll(&low);
+        }
+        cache.evicts = true;
+
+        assert_eq!(cache.poll(&low).findings(CODE).len(), findings, "{evicts} for {hours} h");
+    }
+}
+
+#[test]
 fn small_decrease_and_few_reads_take_longer_and_do_not_flap() {
     for (rate, after, seconds) in [(30.0, 0.82, 300), (0.2, 0.3, 600)] {
         let mut cache = Cache::new(7);
