@@ -4,12 +4,14 @@
 
 mod failed_handovers;
 mod handovers;
+mod lost_replicas;
 mod slot_owners;
 mod topology;
 mod traffic;
 
 pub(super) use failed_handovers::FailedHandoverTracker;
 pub use failed_handovers::FailedHandovers;
+pub(super) use lost_replicas::LostReplicaTracker;
 pub use topology::{ChangeTotals, Failover};
 pub(super) use topology::{MAX_FAILOVERS, TopologyTracker};
 pub(super) use traffic::TrafficTracker;

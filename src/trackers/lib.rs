@@ -43,7 +43,9 @@ use data_loss::{
     AbsenceTracker, ClientWrites, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts,
     MoveTracker, OrphanedKeys, update_key_histories, update_orphaned_keys,
 };
-use failover::{ClientListResult, FailedHandoverTracker, TopologyTracker, TrafficTracker};
+use failover::{
+    ClientListResult, FailedHandoverTracker, LostReplicaTracker, TopologyTracker, TrafficTracker,
+};
 use forecasts::ForecastTracker;
 use load::{LoadTracker, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
@@ -115,6 +117,8 @@ pub struct Trackers {
     pub host_names: HostNameTracker,
     #[serde(default)]
     failed_handovers: FailedHandoverTracker,
+    #[serde(default)]
+    lost_replicas: LostReplicaTracker,
     pub separate_clusters: SeparateClusters,
     #[serde(skip)]
     pub last_replies: LastReplies,
@@ -184,6 +188,7 @@ impl Trackers {
             self.forgotten_nodes.update(view, last);
         }
 
+        let with_failed_replicas = self.lost_replicas.update(view, changes);
         let new_restarts = self.restarts.update(view, interval);
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
@@ -269,6 +274,7 @@ impl Trackers {
             restarts: Arc::clone(&self.restarts.all),
             failed_since: topology.failed_since,
             removed: topology.removed,
+            with_failed_replicas,
             unformed_at: self.unformed_at,
             forgotten_at: self.forgotten_nodes.forgotten_at.clone(),
             returned_at: self.forgotten_nodes.returned_at.clone(),

@@ -86,6 +86,9 @@ pub struct HistorySummary {
     /// Those of them that were taken out of the cluster: primaries without slots, and replicas for which others have joined
     /// since.
     pub removed: BTreeSet<NodeId>,
+    /// The owners of slots whose replicas have all failed, even if those were forgotten since.
+    #[doc(hidden)]
+    pub with_failed_replicas: BTreeSet<NodeId>,
     /// Full syncs and exceeded output buffers of the last hour, oldest first.
     pub full_syncs: Vec<FullSyncs>,
     /// Node ids of the other configured clusters, as they were when they last shared no node with this one.

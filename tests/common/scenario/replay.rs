@@ -185,6 +185,10 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     if finding.evidence.iter().any(|(name, _)| *name == "busy") {
         return false;
     }
+    // No node table shows any more that the cluster is meant to have replicas.
+    if finding.evidence.iter().any(|(name, _)| *name == "had_replicas") {
+        return false;
+    }
     // Only hundreds of requests tell heavy loss from light loss.
     if finding.situation == "packets_are_lost" {
         return false;

@@ -2,6 +2,7 @@
 
 mod detection;
 mod failure_domains;
+mod forgotten_replicas;
 mod handovers;
 mod progress;
 mod readiness;

@@ -1,6 +1,7 @@
 //! A primary with slots has too few connected replicas: fewer than `expect.replicas_per_primary` or, without that setting,
 //! none although the cluster has replicas. A cluster without any replica is clear, since that is by design. An entry without
-//! an address can be years old: such entries alone show that replicas are wanted only if most primaries have one.
+//! an address can be years old: such entries alone show that replicas are wanted only if most primaries have one. A shard whose
+//! replicas have failed goes on missing one after they were forgotten.
 //!
 //! Counted are the nodes that follow the primary by id: if they reply, those with their link up; otherwise those that no
 //! peer flags, if the primary reports enough replicas online. `connected_slaves` alone would count a replica twice that syncs on two
@@ -17,6 +18,9 @@ use rce_cluster::shard::{is_missed_by_primary, list_complete_replicas};
 
 /// The situation in which a server that could become the missing replica is in no cluster.
 const SERVER_IN_NO_CLUSTER: &str = "server_in_no_cluster";
+
+/// The situation in which no known server could become the missing replica.
+const NO_REPLICA: &str = "no_replica";
 
 pub static CHECK: Check = check! {
     code: "replicas_missing",
@@ -51,7 +55,28 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let wanted = context.expect.replicas_per_primary.unwrap_or_else(|| has_replicas(context.view).into());
     let owners = context.view.owners().filter(|member| context.view.is_running(member) && !member.is_failed);
+    if wanted == 0 && context.expect.replicas_per_primary.is_none() {
+        return CheckState::from_findings(owners.filter_map(|owner| find_forgotten_replicas(context, owner)));
+    }
+
     CheckState::from_findings(owners.filter_map(|owner| evaluate_primary(context, owner, wanted as usize)))
+}
+
+/// The finding for a primary whose replicas have failed, in a cluster whose node tables no longer show that it has replicas.
+fn find_forgotten_replicas(context: &Context<'_>, primary: &Member) -> Option<Finding> {
+    if !context.history.with_failed_replicas.contains(&primary.id) {
+        return None;
+    }
+
+    let mut finding = evaluate_primary(context, primary, 1)?.with_evidence("had_replicas", true);
+    if finding.situation != NO_REPLICA {
+        return Some(finding);
+    }
+
+    if context.view.followers(primary.id).next().is_none() {
+        finding.summary += " The other nodes of its shard have failed, and were removed from the cluster.";
+    }
+    Some(finding.in_situation("replicas_were_forgotten"))
 }
 
 /// Whether the cluster is meant to have replicas.
@@ -138,7 +163,7 @@ fn add_steps(
 
     match find_spare_replica(context, wanted) {
         Some(replica) => finding.with_nodes(role::REPLICA, [replica]).in_situation("spare_replica"),
-        None => finding.in_situation("no_replica"),
+        None => finding.in_situation(NO_REPLICA),
     }
 }
 
