@@ -49,7 +49,9 @@ use failover::{
 use forecasts::ForecastTracker;
 use load::{LoadTracker, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::{DefragmentationTracker, FullestSlotTracker, HitRateTracker};
+use memory::{
+    DefragmentationTracker, FullestSlotTracker, HitRateTracker, KeySizeTracker, ResidentGrowthTracker,
+};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::{NodeStateTracker, WorkFacts};
 use previous_poll::{LastReplies, PreviousPoll};
@@ -119,6 +121,8 @@ pub struct Trackers {
     failed_handovers: FailedHandoverTracker,
     #[serde(default)]
     lost_replicas: LostReplicaTracker,
+    #[serde(default)]
+    key_sizes: KeySizeTracker,
     pub separate_clusters: SeparateClusters,
     #[serde(skip)]
     pub last_replies: LastReplies,
@@ -144,6 +148,8 @@ pub struct Trackers {
     fullest_slots: FullestSlotTracker,
     #[serde(skip)]
     defragmentation: DefragmentationTracker,
+    #[serde(skip)]
+    resident_growth: ResidentGrowthTracker,
     #[serde(skip)]
     replication: ReplicationTracker,
     #[serde(skip)]
@@ -309,6 +315,8 @@ impl Trackers {
                 .collect(),
             fullest_slots,
             defragmentation: self.defragmentation.update(view),
+            resident_growth: self.resident_growth.update(view),
+            sizes_of_keys_with_ttl: self.key_sizes.update(view),
             flushes,
             counter_rates,
             hit_rates,

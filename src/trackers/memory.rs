@@ -1,10 +1,13 @@
-//! The slot with most keys on each node, the work of active defragmentation, and the hit rate and mass evictions of each shard.
+//! The slot with most keys on each node, the work of active defragmentation, memory that eviction does not hold back, and the hit rate
+//! and mass evictions of each shard.
 //!
-//! Checks may read `FullestSlot`, `Defragmentation` and `HitRate`.
+//! Checks may read `FullestSlot`, `Defragmentation`, `ResidentGrowth` and `HitRate`.
 
 mod defragmentation;
 mod fullest_slots;
 mod hit_rates;
+mod key_sizes;
+mod resident_growth;
 
 pub(super) use defragmentation::DefragmentationTracker;
 pub use defragmentation::{Defragmentation, DefragmentationWork};
@@ -12,3 +15,6 @@ pub(crate) use fullest_slots::FullestSlot;
 pub(super) use fullest_slots::FullestSlotTracker;
 pub use hit_rates::HitRate;
 pub(super) use hit_rates::HitRateTracker;
+pub(super) use key_sizes::KeySizeTracker;
+pub use resident_growth::ResidentGrowth;
+pub(super) use resident_growth::ResidentGrowthTracker;

@@ -11,7 +11,7 @@ use super::data_loss::{
 use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
-use super::memory::{Defragmentation, FullestSlot, HitRate};
+use super::memory::{Defragmentation, FullestSlot, HitRate, ResidentGrowth};
 use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
 use super::node_states::{NodeStates, StateFailure};
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
@@ -155,6 +155,12 @@ pub struct HistorySummary {
     /// The recent work of active defragmentation, on the nodes that use it.
     #[doc(hidden)]
     pub defragmentation: BTreeMap<NodeId, Defragmentation>,
+    /// The nodes with a `maxmemory` whose resident memory grows, although their used memory does not.
+    #[doc(hidden)]
+    pub resident_growth: BTreeMap<NodeId, ResidentGrowth>,
+    /// The mean bytes of a key with a TTL, at most, on the nodes with a `volatile-*` policy where that is known.
+    #[doc(hidden)]
+    pub sizes_of_keys_with_ttl: BTreeMap<NodeId, f64>,
     /// Whether the polls are read from captures, so that no further poll can follow.
     #[doc(hidden)]
     pub is_from_captures: bool,

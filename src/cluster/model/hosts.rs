@@ -2,7 +2,8 @@
 //!
 //! Nodes that announce the same address need not share a machine: several machines can be behind one NAT address, with a port
 //! each, and INFO shows no difference. It is certain for loopback addresses, and for an address that a node found on a network
-//! interface of its own machine, which it announces if `cluster-announce-ip` is not set.
+//! interface of its own machine, which it announces if `cluster-announce-ip` is not set. An address to which a node has bound a
+//! socket is one of its own machine, too.
 
 use super::address::is_loopback;
 use super::check_limits::Limits;
@@ -49,13 +50,22 @@ fn host_name<'a>(facts: &ServiceFacts, member: &'a Member) -> &'a str {
     }
 }
 
+/// Whether the address that a node announces is certainly on a network interface of its machine.
+fn is_own_address(node: Node<'_>, address: &str) -> bool {
+    if node.setting("cluster-announce-ip") == Some("") {
+        return true;
+    }
+
+    let mut fields = node.snapshot.listeners().flat_map(|listener| listener.split(','));
+    fields.any(|field| field.strip_prefix("bind=") == Some(address))
+}
+
 impl<'a> Hosts<'a> {
     pub fn new(view: &'a ClusterView, limits: &Limits) -> Self {
         let mut hosts =
             Self { facts: &view.facts, configured_memory: limits.host_memory_bytes, all: Vec::new() };
         for (name, nodes) in group_by(view.replying_nodes(), |node| host_name(&view.facts, node.member)) {
-            let is_machine =
-                is_loopback(name) || nodes.iter().any(|node| node.setting("cluster-announce-ip") == Some(""));
+            let is_machine = is_loopback(name) || nodes.iter().any(|node| is_own_address(*node, name));
             let memory = if is_machine { hosts.memory_of_machine(&nodes) } else { None };
             let maxmemory =
                 nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(node.maxmemory()?)));

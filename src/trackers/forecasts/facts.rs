@@ -11,7 +11,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 pub enum Resource {
     /// Memory that eviction cannot free, against `maxmemory`.
     Memory,
-    /// Resident memory of all nodes of a host on which one has no `maxmemory`.
+    /// Resident memory of all nodes of a host on which one has no `maxmemory`, or on which all have reached it.
     HostMemory,
     /// Connections, against `maxclients`.
     Connections,

@@ -12,6 +12,9 @@ use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 /// Busy share below which a main thread is not sampled. That saves the memory for the samples of idle nodes.
 const MIN_BUSY: f64 = 0.05;
 
+/// Share of its `maxmemory` from which a node is full, so that more keys no longer explain a growth of its resident memory.
+const FULL_SHARE: f64 = 0.95;
+
 /// The usage of all nodes that reply.
 pub(super) fn measure_usage(
     view: &ClusterView,
@@ -24,7 +27,8 @@ pub(super) fn measure_usage(
     let mut all = Vec::new();
 
     for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
-        all.extend(measure_memory(node).or_else(|| measure_host_memory(&hosts, node)));
+        all.extend(measure_memory(node));
+        all.extend(measure_host_memory(&hosts, node));
         all.extend(measure_connections(node));
         all.extend(loads.get(node.index).and_then(|load| measure_main_thread(node, load, limits)));
         let is_replicated = !node.member.is_primary() || node.amount("connected_slaves") > 0;
@@ -53,10 +57,20 @@ fn measure_memory(node: Node<'_>) -> Option<Usage> {
     Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
 }
 
-/// The first node without `maxmemory` stands for its machine.
+/// The first node without `maxmemory` stands for its machine. If all have one, the first node does once they are all full: `maxmemory`
+/// ends the growth of the keys, but not that of the resident memory.
 fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
     let nodes = hosts.nodes_of_machine(node.member);
-    nodes.iter().find(|node| node.maxmemory().is_none()).filter(|first| first.index == node.index)?;
+    let unlimited = nodes.iter().find(|node| node.maxmemory().is_none());
+    if unlimited.or(nodes.first())?.index != node.index {
+        return None;
+    }
+
+    let is_full = |node: &Node<'_>| node.used_memory_share().is_some_and(|share| share >= FULL_SHARE);
+    if unlimited.is_none() && !nodes.iter().all(is_full) {
+        return None;
+    }
+
     let (used, limit) = hosts.host_memory(node.member)?;
     let detail = UsageDetail::Memory {
         buffers: nodes.iter().map(|node| node.sum_buffers(&BufferKind::ALL) as f64).sum(),

@@ -185,6 +185,11 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     if finding.evidence.iter().any(|(name, _)| *name == "busy") {
         return false;
     }
+    // One reply shows neither that memory grows, nor which keys have grown, nor when writes were refused.
+    let compared = ["rss_growth", "size_of_keys_with_ttl", "refused_writes"];
+    if code == "memory_exhaustion" && finding.evidence.iter().any(|(name, _)| compared.contains(name)) {
+        return false;
+    }
     // No node table shows any more that the cluster is meant to have replicas.
     if finding.evidence.iter().any(|(name, _)| *name == "had_replicas") {
         return false;

@@ -1,5 +1,6 @@
 //! The memory of nodes and hosts.
 
+mod beyond_eviction;
 mod caches_and_hosts;
 mod contents;
 mod fragmentation;

@@ -50,17 +50,19 @@ pub(super) fn find_host_parts<'a>(nodes: &[Node<'a>], memory: u64) -> Vec<HostPa
 }
 
 /// The largest part that can be freed without deleting keys, and its situation in the runbook. Copied pages also count if the host
-/// would have room without them: they grow fastest. `excess` are the bytes above the limit of the check.
+/// would have room without them: they grow fastest. `excess` are the bytes above the limit of the check. Fragmentation
+/// also counts if the resident memory `is_growing` without the used memory.
 pub(super) fn find_avoidable_part<'a, 'b>(
     parts: &'b [HostPart<'a>],
     memory: u64,
     excess: u64,
+    is_growing: bool,
 ) -> Option<(&'b HostPart<'a>, &'static str)> {
     parts.iter().find_map(|part| {
         let is_large = part.bytes as f64 > memory as f64 * LARGE_SHARE;
         match part.kind {
             PartKind::CopiedPages if is_large || part.bytes >= excess => Some((part, "copied_pages")),
-            PartKind::Fragmentation if is_large => Some((part, "fragmentation")),
+            PartKind::Fragmentation if is_large || is_growing => Some((part, "fragmentation")),
             _ => None,
         }
     })

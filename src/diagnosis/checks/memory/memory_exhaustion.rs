@@ -3,17 +3,18 @@
 //! For a primary this is its `maxmemory`, compared with the memory that it cannot free by evicting keys: all of it under
 //! `noeviction`, under `volatile-*` the share of its keys without a TTL, and always the buffers of clients and other memory
 //! that is no data. Once that reaches 100 %, the server refuses writes. Its used memory counts as the server counts it,
-//! without replica buffers and the AOF buffer.
+//! without replica buffers and the AOF buffer. If a `volatile-*` node refuses writes, eviction frees too little, whatever the estimate.
 //!
 //! All nodes of a machine share its memory: their RSS, and what their child processes copied, is compared with `host_memory_bytes` or with the memory that INFO
-//! reports. Nodes that are full to their `maxmemory` do not grow any more, so they may fill the machine further than others:
-//! a cache that stays at its `maxmemory` and evicts is healthy.
+//! reports. Nodes with a `maxmemory` may fill the machine further than others: a cache that stays at its `maxmemory` and evicts is
+//! healthy. But `maxmemory` does not limit the RSS. While that grows, the machine must have room for the growth of the last hour again.
 //!
 //! In a container INFO reports the memory of the machine, so `host_memory_bytes` must be set to the limit of the pod;
 //! `config_risky` reports nodes whose limit is not known.
 
 use super::host_parts::PartKind::CopiedPages;
-use super::large_buffers::LARGE_SHARE;
+use super::keys_with_ttl::estimate_size_of_keys_with_ttl;
+use super::large_buffers::{LARGE_SHARE, NAMED_SHARE};
 use super::steps_for_full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
 use crate::checks::prelude::*;
 use crate::checks::requests::rate_of_refusals;
@@ -66,34 +67,47 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report its memory"));
     };
 
-    let needs_ttl = Eviction::parse(policy) == Eviction::KeysWithTtl;
-    let evictable = node.evictable_share(policy);
-    let (buffers, keys_to_keep) = node.measure_kept_memory(used, evictable);
     let share = used as f64 / limit as f64;
     let allowed = context.limits.memory_used_ratio;
-    if (buffers as f64 + keys_to_keep) / limit as f64 <= allowed {
+    if share <= allowed {
+        return Clear;
+    }
+
+    let needs_ttl = Eviction::parse(policy) == Eviction::KeysWithTtl;
+    let by_number = node.evictable_share(policy);
+    let (buffers, keys_to_keep) = node.measure_kept_memory(used, by_number);
+    let is_too_much = |kept: f64| kept / limit as f64 > allowed;
+    let is_full_by_number = is_too_much(buffers as f64 + keys_to_keep);
+    if !is_full_by_number && !needs_ttl {
         return Clear;
     }
     if needs_ttl && node.member.keys().is_none() {
         return Unknown(format!("{node} does not report how many of its keys can be evicted"));
     }
 
-    let eviction = if evictable <= 0.0 && needs_ttl {
-        format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
-    } else if evictable <= 0.0 {
-        format!("It evicts nothing ({policy}) and refuses writes when full")
-    } else if buffers as f64 > keys_to_keep {
-        "It evicts keys to make room, and refuses writes when none is left".to_owned()
-    } else {
-        let share = evictable * 100.0;
+    let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
+    let estimate = if is_full_by_number { None } else { estimate_size_of_keys_with_ttl(context, node) };
+    let small_keys = estimate.filter(|bytes| is_too_much(used.saturating_sub(*bytes) as f64));
+    let is_only_refusing = !is_full_by_number && small_keys.is_none();
+    if is_only_refusing && refusals.is_none() {
+        return Clear;
+    }
+
+    let evictable = small_keys.map_or(by_number, |bytes| bytes as f64 / used as f64);
+    let eviction = if is_only_refusing {
+        format!("Its keys with a TTL do not free enough memory ({policy})")
+    } else if small_keys.is_some() {
         format!(
-            "It can evict only the {share:.2} % of its keys that have a TTL ({policy}) and refuses writes when full"
+            "Its keys with a TTL take an estimated {:.0} % of its memory. It can evict only those ({policy}) and refuses \
+             writes when full",
+            evictable * 100.0
         )
+    } else {
+        describe_eviction(policy, evictable, buffers as f64 > keys_to_keep)
     };
 
     let client_buffers = node.measure_buffer(BufferKind::Clients);
     let has_large_buffers = client_buffers as f64 > limit as f64 * LARGE_SHARE;
-    let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
     let headline = match refusals {
         Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s."),
         None => {
@@ -116,8 +130,26 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     .with_evidence("limit", Ratio(allowed))
     .with_evidence("policy", policy)
     .with_evidence("evictable", Ratio(evictable))
+    .with_optional_evidence("size_of_keys_with_ttl", small_keys.map(Bytes))
+    .with_optional_evidence("refused_writes", if is_only_refusing { refusals.map(PerSecond) } else { None })
     .with_optional_evidence("client_buffers", has_large_buffers.then_some(Bytes(client_buffers)));
     with_steps_for_full_memory(context, finding, node).into()
+}
+
+/// What a node does at its limit if it can evict this share of its keys, as a sentence without its full stop.
+fn describe_eviction(policy: &str, evictable: f64, has_mostly_buffers: bool) -> String {
+    if evictable <= 0.0 && Eviction::parse(policy) == Eviction::KeysWithTtl {
+        format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
+    } else if evictable <= 0.0 {
+        format!("It evicts nothing ({policy}) and refuses writes when full")
+    } else if has_mostly_buffers {
+        "It evicts keys to make room, and refuses writes when none is left".to_owned()
+    } else {
+        let share = evictable * 100.0;
+        format!(
+            "It can evict only the {share:.2} % of its keys that have a TTL ({policy}) and refuses writes when full"
+        )
+    }
 }
 
 /// Evaluates the nodes that announce one address: together, or one by one if they may run on different machines.
@@ -134,10 +166,28 @@ fn evaluate_host(context: &Context<'_>, host: &Host<'_>) -> Vec<CheckState> {
         return each;
     }
 
+    if let CheckState::Firing(mut findings) = together
+        && fit_into_reported_memory(context, &host.nodes)
+    {
+        for finding in &mut findings {
+            finding.summary += " The nodes announce one address and report the same memory size, so they probably share one \
+                                machine. If they do not, set limits.host_memory_bytes.";
+        }
+        return vec![CheckState::Firing(findings)];
+    }
+
     vec![Unknown(format!(
         "the nodes at {} would fill one machine, and may run on several: cluster-announce-ip is set, or not readable",
         host.name
     ))]
+}
+
+/// Whether nodes together use no more memory than each of them reports for its machine. Nodes on several machines rarely add up to
+/// nearly the size of one. A configured size proves nothing, because it may be the limit of each container.
+fn fit_into_reported_memory(context: &Context<'_>, nodes: &[Node<'_>]) -> bool {
+    let resident = nodes.iter().map(|node| node.amount("used_memory_rss")).fold(0, u64::saturating_add);
+    context.limits.host_memory_bytes.is_none()
+        && nodes.iter().all(|node| resident <= node.amount("total_system_memory"))
 }
 
 fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) -> CheckState {
@@ -152,9 +202,19 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     let total = used.iter().map(|(_, rss)| *rss).fold(0, u64::saturating_add);
     let share = total as f64 / memory as f64;
     let allowed = context.limits.memory_used_ratio;
-    let growth = nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(possible_growth(*node)?)));
-    let at_most = growth.map(|growth| total.saturating_add(growth) as f64);
-    if share <= allowed || at_most.is_some_and(|bytes| bytes <= memory as f64 * MAX_BOUNDED_SHARE) {
+    if share <= allowed {
+        return Clear;
+    }
+
+    let room = nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(possible_growth(*node)?)));
+    let growing = nodes.iter().filter_map(|node| context.history.resident_growth.get(&node.member.id));
+    let grown = growing.clone().map(|growth| growth.bytes).fold(0, u64::saturating_add);
+    let is_bounded = |further: u64| {
+        room.is_some_and(|room| {
+            total as f64 + room as f64 + further as f64 <= memory as f64 * MAX_BOUNDED_SHARE
+        })
+    };
+    if is_bounded(grown) {
         return Clear;
     }
 
@@ -166,12 +226,22 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         share * 100.0,
         allowed * 100.0
     );
-    let details = format!(
+    let mut details = format!(
         "{} {verb} {} of its {}. The kernel may kill {victim}.",
         format_count(used.len(), "node"),
         format_bytes(total),
         format_bytes(memory)
     );
+
+    // Small growth is no cause of a host that is too full without it.
+    let is_growing = grown as f64 > memory as f64 * NAMED_SHARE || is_bounded(0);
+    if is_growing && let Some(since) = growing.map(|growth| growth.since).min() {
+        details += &format!(
+            " The resident memory has grown by {} in {}, without more used memory.",
+            format_bytes(grown),
+            format_seconds(context.view.polled_at.seconds_since(since))
+        );
+    }
 
     let nodes = used.iter().map(|(node, _)| *node).collect_vec();
     let copied = nodes.iter().map(|node| CopiedPages.measure(*node)).fold(0, u64::saturating_add);
@@ -183,13 +253,14 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         .with_evidence("host", host.name)
         .with_evidence("rss", Bytes(total.saturating_sub(copied)))
         .with_optional_evidence("copied_pages", (copied > 0).then_some(Bytes(copied)))
+        .with_optional_evidence("rss_growth", is_growing.then_some(Bytes(grown)))
         .with_evidence("host_memory", Bytes(memory))
         .with_evidence("share", Ratio(share))
         .with_evidence("limit", Ratio(allowed))
         .with_map("nodes", each);
 
     let excess = total.saturating_sub((memory as f64 * allowed) as u64);
-    with_steps_for_full_host(context, finding, &nodes, memory, excess).into()
+    with_steps_for_full_host(context, finding, &nodes, memory, excess, is_growing).into()
 }
 
 /// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit.

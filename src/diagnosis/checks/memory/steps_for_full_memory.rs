@@ -38,20 +38,21 @@ pub(super) fn with_steps_for_full_memory(context: &Context<'_>, finding: Finding
 }
 
 /// Adds what fills a host with this much memory, on which these nodes run, and the steps that make room. `excess` are the bytes
-/// above the limit of the check.
+/// above the limit of the check, and `is_growing` is whether the resident memory grows without the used memory.
 pub(super) fn with_steps_for_full_host(
     context: &Context<'_>,
     mut finding: Finding,
     nodes: &[Node<'_>],
     memory: u64,
     excess: u64,
+    is_growing: bool,
 ) -> Finding {
     let parts = find_host_parts(nodes, memory);
     let buffers = find_large_buffers(nodes, MemoryLimit::Host(memory));
     finding.summary += &describe_host_parts(context, &parts);
     let finding = with_buffer_sizes(finding, &buffers);
 
-    let avoidable = find_avoidable_part(&parts, memory, excess);
+    let avoidable = find_avoidable_part(&parts, memory, excess, is_growing);
     if let Some((part, situation)) =
         avoidable.filter(|(part, _)| buffers.iter().all(|it| it.bytes < part.bytes))
     {

@@ -201,6 +201,37 @@ fn machines_behind_one_nat_address_are_not_one_host() {
     assert_eq!(one_host.findings("failure_domain_risk").len(), 1);
 }
 
+/// Six nodes without `maxmemory` that announce one address. Each reports a machine of 10 GB, and uses 1.5 GB.
+fn with_announced_address() -> Cluster {
+    let cluster = at_one_address(with_memory("noeviction", "0", "1500000000", "1500000000"), "203.0.113.7");
+    on_all(cluster, |cluster, name| cluster.setting(name, "cluster-announce-ip", "203.0.113.7"))
+}
+
+#[test]
+fn nodes_that_announce_one_address_and_just_fit_into_one_machine_are_reported() {
+    let mut with_own_limits = Analyzer::new();
+    with_own_limits.setup.limits.host_memory_bytes = Some(10_000_000_000);
+
+    let checked = analyze(&with_announced_address());
+
+    let summary = &checked.finding("memory_exhaustion").summary;
+    assert!(summary.contains("6 nodes use 9.0 GB of its 10.0 GB"), "{summary}");
+    assert!(summary.contains("they probably share one machine"), "{summary}");
+    assert!(with_own_limits.poll(&with_announced_address()).findings("memory_exhaustion").is_empty());
+}
+
+#[test]
+fn announced_address_at_which_the_nodes_listen_is_one_machine() {
+    let bound =
+        info_on_all(with_announced_address(), &[("listener0", "name=tcp,bind=203.0.113.7,port=7001")]);
+    let mut analyzer = Analyzer::new();
+    analyzer.setup.limits.host_memory_bytes = Some(10_000_000_000);
+
+    let checked = analyzer.poll(&bound);
+
+    assert!(!checked.finding("memory_exhaustion").summary.contains("probably"));
+}
+
 #[test]
 fn impossible_dataset_size_is_unknown() {
     let underflow = healthy().info("m1", "used_memory_dataset", "18446744073709551000");

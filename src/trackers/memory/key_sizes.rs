@@ -1,0 +1,84 @@
+//! Estimates the size of the keys with a TTL, which are all that a `volatile-*` policy can evict. Reported by `memory_exhaustion`.
+//!
+//! INFO shows only their number. But if 50,000 of them fitted into 50 MB, and the node now uses 900 MB with as many of them, then
+//! other keys have probably grown. So a reply is remembered for as long as the number of these keys stays about the same.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::model::replying_node::Node;
+
+/// Fewer keys with a TTL have no meaningful mean size.
+const MIN_KEYS: u64 = 100;
+
+/// Share of `maxmemory` up to which a reply gives an estimate. A cache that is fuller may just get larger values.
+const MAX_USED_SHARE: f64 = 0.5;
+
+/// Factors by which the number of keys with a TTL may change, apart from evictions. Beyond them the application writes other keys.
+const MAX_RISE: f64 = 1.25;
+const MAX_FALL: f64 = 0.5;
+
+/// One reply of a node.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct SizeReading {
+    /// Bytes that count towards `maxmemory`.
+    used: u64,
+    keys_with_ttl: u64,
+    /// INFO `evicted_keys`.
+    evicted: u64,
+}
+
+impl SizeReading {
+    fn from_node(node: Node<'_>) -> Option<Self> {
+        let (_, keys_with_ttl) = node.snapshot.count_keys()?;
+        Some(Self { used: node.counted_memory()?, keys_with_ttl, evicted: node.amount("evicted_keys") })
+    }
+
+    /// Whether this reading still describes the keys of a later one.
+    fn is_valid_for(self, later: Self) -> bool {
+        let evicted = later.evicted.saturating_sub(self.evicted);
+        let keys = self.keys_with_ttl as f64;
+        let has_same_keys = later.keys_with_ttl as f64 <= keys * MAX_RISE
+            && later.keys_with_ttl.saturating_add(evicted) as f64 >= keys * MAX_FALL;
+
+        // A node that has evicted as many keys as it had has shown that eviction makes room.
+        has_same_keys && evicted < self.keys_with_ttl && later.used >= self.used
+    }
+}
+
+/// The remembered reply of each node with a `volatile-*` policy.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct KeySizeTracker {
+    nodes: BTreeMap<NodeId, SizeReading>,
+}
+
+impl KeySizeTracker {
+    /// Adds a view, and returns the mean bytes of a key with a TTL, at most, for the replying nodes where that is known.
+    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, f64> {
+        if view.has_reply() {
+            self.nodes.retain(|id, _| view.member(*id).is_some());
+        }
+
+        let mut sizes = BTreeMap::new();
+        for node in view.replying_nodes() {
+            if node.snapshot.eviction() != Some(Eviction::KeysWithTtl) || node.member.is_loading() {
+                continue;
+            }
+            let Some(limit) = node.maxmemory() else { continue };
+            let Some(now) = SizeReading::from_node(node) else { continue };
+
+            let earlier = self.nodes.entry(node.member.id).or_insert(now);
+            if !earlier.is_valid_for(now) {
+                *earlier = now;
+            }
+            if earlier.keys_with_ttl >= MIN_KEYS && earlier.used as f64 <= limit as f64 * MAX_USED_SHARE {
+                sizes.insert(node.member.id, earlier.used as f64 / earlier.keys_with_ttl as f64);
+            }
+        }
+        sizes
+    }
+}

@@ -1,0 +1,127 @@
+//! Finds resident memory that grows while the used memory of its node holds still. Reported by `memory_exhaustion`.
+//!
+//! `maxmemory` limits only the used memory. If a full cache gets larger values, eviction frees small gaps that these values cannot use.
+//! The growth is kept as steps of a fixed share, and not as samples of a fixed time, so that it shows at any speed.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::counters::Process;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::time::MonotonicTime;
+
+/// Share of the resident memory by which it grows in one step.
+const STEP_SHARE: f64 = 0.005;
+
+/// Seconds for which a step is kept.
+const MAX_STEP_AGE: f64 = 3600.0;
+
+/// Seconds without a step after which the memory stands still. Growth that has gone on for longer may pause for as long as it has lasted.
+const MIN_PAUSE: f64 = 120.0;
+
+/// Factor by which the used memory grows on a node that is still filling. The overhead of its allocator then grows with it.
+const FILLING: f64 = 1.05;
+
+/// Growth of the resident memory in the last hour that the used memory does not explain.
+#[derive(Clone, Copy, Debug)]
+pub struct ResidentGrowth {
+    pub bytes: u64,
+    /// The time of its first step.
+    pub since: MonotonicTime,
+}
+
+/// The memory of a node in one reply, in bytes.
+#[derive(Clone, Copy, Debug)]
+struct MemoryReading {
+    resident: u64,
+    /// What the server compares with `maxmemory`.
+    used: u64,
+}
+
+impl MemoryReading {
+    fn measure_growth_since(self, before: Self) -> u64 {
+        self.resident.saturating_sub(before.resident).saturating_sub(self.used.saturating_sub(before.used))
+    }
+}
+
+/// The steps of one process.
+#[derive(Clone, Debug)]
+struct GrowthSteps {
+    process: Process,
+    /// The reading with which the next step is compared.
+    level: MemoryReading,
+    /// The time of each step, and the level before it. Oldest first.
+    steps: VecDeque<(MonotonicTime, MemoryReading)>,
+}
+
+/// The growth on the nodes that have a `maxmemory`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ResidentGrowthTracker {
+    nodes: BTreeMap<NodeId, GrowthSteps>,
+}
+
+impl ResidentGrowthTracker {
+    /// Adds a view, and returns the growth of the replying nodes on which it goes on.
+    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, ResidentGrowth> {
+        self.nodes.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_loading()));
+
+        let mut growing = BTreeMap::new();
+        for node in view.replying_nodes().filter(|node| node.maxmemory().is_some()) {
+            let Some(resident) = node.unsigned("used_memory_rss").filter(|bytes| *bytes > 0) else {
+                continue;
+            };
+            let Some(used) = node.counted_memory() else { continue };
+            let reading = MemoryReading { resident, used };
+
+            let known = self.nodes.entry(node.member.id).or_insert_with(|| GrowthSteps {
+                process: Process::from_snapshot(node.snapshot),
+                level: reading,
+                steps: VecDeque::new(),
+            });
+            let is_same_process = known.process.follow(node.snapshot);
+            if !is_same_process || known.is_filling(reading) {
+                known.level = reading;
+                known.steps.clear();
+            }
+
+            known.add(reading, view.polled_at);
+            if let Some(growth) = known.measure(reading, view.polled_at) {
+                growing.insert(node.member.id, growth);
+            }
+        }
+        growing
+    }
+}
+
+impl GrowthSteps {
+    fn is_filling(&self, reading: MemoryReading) -> bool {
+        let first = self.steps.front().map_or(self.level, |(_, before)| *before);
+        reading.used as f64 > first.used as f64 * FILLING
+    }
+
+    fn add(&mut self, reading: MemoryReading, now: MonotonicTime) {
+        // A step is undone when the memory is back at the level before it.
+        self.steps.retain(|(at, before)| {
+            now.seconds_since(*at) <= MAX_STEP_AGE && reading.resident > before.resident
+        });
+
+        if reading.measure_growth_since(self.level) as f64 >= self.level.resident as f64 * STEP_SHARE {
+            self.steps.push_back((now, self.level));
+            self.level = reading;
+        } else if self.steps.is_empty() && reading.resident < self.level.resident {
+            self.level = reading;
+        }
+    }
+
+    /// `None` if the memory stands still. A single step is a jump, and no growth.
+    fn measure(&self, reading: MemoryReading, now: MonotonicTime) -> Option<ResidentGrowth> {
+        let (since, before) = *self.steps.front()?;
+        let (last_at, _) = *self.steps.back()?;
+        let longest_pause = last_at.seconds_since(since).max(MIN_PAUSE);
+        if self.steps.len() == 1 || now.seconds_since(last_at) > longest_pause {
+            return None;
+        }
+
+        Some(ResidentGrowth { bytes: reading.measure_growth_since(before), since })
+    }
+}
