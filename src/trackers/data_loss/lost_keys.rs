@@ -74,6 +74,9 @@ struct SlotOwner {
     position: Option<Position>,
     #[serde(default)]
     last_reply: LastReply,
+    /// The keys of all other owners in the same poll; `None` if one did not report them.
+    #[serde(default)]
+    keys_elsewhere: Option<u64>,
 }
 
 /// What held the keys.
@@ -109,8 +112,11 @@ impl DataLossTracker {
             }
         }
 
+        let all_keys =
+            view.owners().try_fold(0u64, |sum, owner| Some(sum.saturating_add(count_keys(owner)?)));
         for (index, member) in view.members.iter().enumerate() {
-            self.update_owner(view, member, previous.snapshots.get(index).and_then(Option::as_deref));
+            let before = previous.snapshots.get(index).and_then(Option::as_deref);
+            self.update_owner(view, member, before, all_keys);
         }
         self.owners.retain(|_, owner| view.polled_at.seconds_since(owner.replied_at) < MAX_LOSS_AGE);
 
@@ -131,8 +137,14 @@ impl DataLossTracker {
         self.owners.retain(|_, owner| owner.loss.is_some());
     }
 
-    /// `before` is the previous snapshot of the same process.
-    fn update_owner(&mut self, view: &ClusterView, member: &Member, before: Option<&NodeSnapshot>) {
+    /// `before` is the previous snapshot of the same process, and `all_keys` are the keys of all owners.
+    fn update_owner(
+        &mut self,
+        view: &ClusterView,
+        member: &Member,
+        before: Option<&NodeSnapshot>,
+        all_keys: Option<u64>,
+    ) {
         let has_no_slots = member.is_up() && member.claimed_slots().is_some_and(SlotSet::is_empty);
         if has_no_slots && self.owners.get(&member.id).is_some_and(|owner| owner.loss.is_none()) {
             // The keys have left with the slots. How many it gets with others is not known.
@@ -150,10 +162,11 @@ impl DataLossTracker {
         let Some(snapshot) = &member.snapshot else { return };
         let Some(total) = member.count_shard_keys() else { return };
         let Some(keys) = KeyCounts::from_snapshot(view, snapshot) else { return };
+        let keys_elsewhere = all_keys.zip(member.keys()).map(|(all, own)| all.saturating_sub(own));
 
         let last = self.owners.remove(&member.id);
         let possible_loss = match &last {
-            Some(last) => last.possible_loss(view, member, snapshot),
+            Some(last) => last.possible_loss(view, member, snapshot, keys_elsewhere),
             None => keys_on_cut_off_replica(view, member, snapshot).map(|keys| PossibleLoss {
                 keys,
                 held_until: None,
@@ -182,7 +195,9 @@ impl DataLossTracker {
 
         let moved_in = if open_loss.is_some() { moved_in } else { 0 };
         // The earlier loss stays, unless only the new one is certainly no cache.
-        let loss = [open_loss, new_loss].into_iter().flatten().min_by_key(|loss| loss.may_be_cache);
+        let mut loss = [open_loss, new_loss].into_iter().flatten().min_by_key(|loss| loss.may_be_cache);
+        // A node that has filled up since has turned out to be a cache.
+        loss.take_if(|loss| loss.may_be_cache && keys.is_cache);
 
         let owner = SlotOwner {
             holder: Holder::Process(Process::from_snapshot(snapshot)),
@@ -190,10 +205,11 @@ impl DataLossTracker {
             replied_at: view.polled_at,
             moved_in,
             position: Position::from_member(member, view.polled_at),
-            loss: if keys.is_cache { None } else { loss },
+            loss,
             last_reply: LastReply::from_owner(view, member),
             keys,
             total,
+            keys_elsewhere,
         };
         self.owners.insert(member.id, owner);
     }
@@ -244,6 +260,7 @@ impl SlotOwner {
         view: &ClusterView,
         member: &Member,
         snapshot: &NodeSnapshot,
+        keys_elsewhere: Option<u64>,
     ) -> Option<PossibleLoss> {
         let position = self.position.as_ref();
         let cause = match &self.holder {
@@ -254,10 +271,27 @@ impl SlotOwner {
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
 
-        // One slot that has left meanwhile may have had all keys.
-        let has_all_slots = self.slots.difference(&member.slots).is_empty();
-        let keys = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));
-        has_all_slots.then_some(PossibleLoss { keys, held_until: Some(self.replied_at), cause })
+        let moved = self.count_moved_out(member, keys_elsewhere)?;
+        let before = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));
+        let keys = LastingKeys {
+            all: before.all.saturating_sub(moved),
+            protected: before.protected.saturating_sub(moved),
+        };
+        Some(PossibleLoss { keys, held_until: Some(self.replied_at), cause })
+    }
+
+    /// The keys that may have left with slots since the last reply; `None` if that is not known. One slot can have all keys of its
+    /// owner, but the other owners have then gained as many.
+    fn count_moved_out(&self, member: &Member, keys_elsewhere: Option<u64>) -> Option<u64> {
+        let released = self.slots.difference(&member.slots);
+        if released.is_empty() {
+            return Some(0);
+        }
+        if released.len() > self.slots.len() / 2 {
+            return None;
+        }
+
+        Some(keys_elsewhere?.saturating_sub(self.keys_elsewhere?))
     }
 }
 

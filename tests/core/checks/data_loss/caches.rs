@@ -173,3 +173,16 @@ fn new_keys_do_not_hide_a_loss_on_a_server_that_counts_no_loaded_keys() {
         assert_eq!(list_reports(&poll_change(&before, &after)), reports, "{save_points:?}");
     }
 }
+
+#[test]
+fn node_that_evicts_after_a_loss_ends_only_a_ticket() {
+    for (policy, reports) in [("noeviction", &[PAGE][..]), ("allkeys-lru", &[])] {
+        let before = sessions(policy);
+        let after = emptied(&before).info("m1", "maxmemory_policy", "allkeys-lru");
+        let evicting = with_keys(after.clone(), &SHARD, 500).info("m1", "evicted_keys", "900");
+
+        let checked = poll_all(&[before, after, evicting]);
+
+        assert_eq!(list_reports(&checked), reports, "{policy}");
+    }
+}

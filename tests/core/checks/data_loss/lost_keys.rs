@@ -201,3 +201,16 @@ fn loss_with_a_live_copy_comes_first() {
         assert_eq!(situations, ["replica_has_the_keys", "only_files_have_the_keys"], "{cut_off}");
     }
 }
+
+#[test]
+fn slots_that_left_before_a_restart_excuse_only_the_keys_that_others_have_gained() {
+    let before = with_keys(filled(0), "m2", 5000);
+    let after =
+        |gained: u64| with_keys(restarted(before.clone(), "m1", 0), "m2", 5000 + gained).assign("m2", 0..=40);
+
+    let few_have_moved = poll_all(&[before.clone(), after(9)]);
+    let all_have_moved = poll_all(&[before.clone(), after(1009)]);
+
+    assert_eq!(evidence(few_have_moved.finding("data_lost"), "keys_before"), "1000");
+    assert!(all_have_moved.is_clear("data_lost"));
+}
