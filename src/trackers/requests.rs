@@ -1,16 +1,18 @@
 //! The requests of applications: how many succeed, how many fail and with which error, what is usual, and paused writes.
 //!
-//! Other modules may read `NodeRequests` and `WritePauses`.
+//! Other modules may read `NodeRequests` and `WritePauses`, and watch with a `FallWatch` whether a sign of trouble costs requests.
 
 mod attribution;
 mod baseline;
 mod calls;
 mod copied_keys;
 mod counters;
+mod early_lockout;
 mod error_priority;
 mod explained_fall;
 mod facts;
 mod failing_redirects;
+mod fall;
 mod healthy_rates;
 mod ignored_commands;
 mod key_reads;
@@ -26,11 +28,12 @@ mod whole_requests;
 mod write_pauses;
 
 pub use facts::{
-    CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestRates, divide,
-    serves_clients,
+    CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestFall,
+    RequestRates, divide, serves_clients,
 };
 pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;
+pub(super) use fall::FallWatch;
 pub(super) use healthy_rates::HealthyRates;
 pub use healthy_rates::OwnerRate;
 pub use rate_before_fault::{RateBeforeFault, compute_deviation, has_changed};

@@ -7,6 +7,7 @@ use super::baseline::Baseline;
 use super::copied_keys::remove_lookups_of_copies;
 use super::facts::{CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, divide};
 use super::failing_redirects::{RedirectRates, RedirectTracker};
+use super::fall::Successes;
 use super::ignored_commands::remove_ignored_errors;
 use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;
@@ -21,6 +22,8 @@ use rce_cluster::model::time::MonotonicTime;
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
 /// The load of the other shards must be known sooner than that, and in every poll.
 const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
+/// Requests per second by which an estimate from INFO alone may be too low.
+const ESTIMATE_ERROR: f64 = 2.0;
 
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
@@ -101,6 +104,16 @@ impl Counters {
             return measured;
         };
         measured.min(divide(last.estimate_requests_since(*first, span), span.seconds))
+    }
+
+    /// The last measured successful requests, or their estimate if that shows a fall since; `None` until they were measured.
+    pub(super) fn estimate_successes(&self) -> Option<Successes> {
+        let measured = self.requests.recent.as_ref()?;
+        let estimate = self.estimate_load();
+        if measured.successful - estimate <= ESTIMATE_ERROR {
+            return Some(Successes { per_second: measured.successful, seconds: measured.seconds });
+        }
+        Some(Successes { per_second: estimate, seconds: measured.seconds.min(SHORT_WINDOW.seconds) })
     }
 
     pub(super) fn sum_failed_scripts(&self) -> f64 {

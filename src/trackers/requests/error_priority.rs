@@ -3,7 +3,7 @@
 //! Refused logins alone are a P3. They are a P2 if their rate has more than doubled, and the node also lacks half of its usual
 //! logins, or half of its usual requests together with some connections. They are a P1 if they explain a large fall of the
 //! requests of a primary: they began when the requests collapsed, its logins or connections are gone, or `NOAUTH` errors have
-//! replaced the requests.
+//! replaced the requests. For a lockout from before the start of the exporter, see `early_lockout`.
 
 use super::baseline::MIN_USUAL_REQUESTS;
 use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
@@ -21,7 +21,8 @@ impl NodeRates<'_> {
     /// The worst of the errors and the refused logins; `None` if neither is worth a finding. `is_lockout`: whether the refused
     /// logins began when the requests collapsed.
     pub(super) fn find_level(&self, is_lockout: bool) -> Option<(ErrorLevel, Failure)> {
-        let logins = self.rate_logins(is_lockout).map(|level| (level, Failure::Logins));
+        let early_logins = self.fall_before_start.map(|_| ErrorLevel::Notable);
+        let logins = self.rate_logins(is_lockout).max(early_logins).map(|level| (level, Failure::Logins));
         logins.into_iter().chain(self.rate_errors()).max_by_key(|(level, _)| *level)
     }
 
@@ -43,7 +44,7 @@ impl NodeRates<'_> {
         }
     }
 
-    fn is_frequent(&self, per_second: f64) -> bool {
+    pub(super) fn is_frequent(&self, per_second: f64) -> bool {
         per_second >= self.limits.errors_per_second && per_second * self.rates.seconds >= MIN_ERRORS
     }
 

@@ -11,6 +11,7 @@
 use super::baseline::{Level, MIN_USUAL_REQUESTS};
 use super::facts::CommandRates;
 use super::node_rates::NodeRates;
+use super::rate_before_fault::has_changed;
 
 /// Missing requests that one error explains.
 const REQUESTS_PER_ERROR: f64 = 2.0;
@@ -30,9 +31,26 @@ impl NodeRates<'_> {
         // Errors that were as frequent next to the usual load cannot have lowered it.
         self.is_most(self.level.errors - usual.errors)
             && (self.is_most(self.rates.failed_with_known_cause())
-                || self.have_errors_replaced_requests(usual)
+                || self.are_errors_as_many_as_missing(usual)
+                || self.do_failed_scripts_explain_fall(usual)
                 || self.is_alone(usual)
                 || self.do_clients_back_off())
+    }
+
+    /// Whether the missing requests are those that fail now. A job that ends as the errors begin does not look like that.
+    pub(super) fn are_failing_requests_missing(&self) -> bool {
+        let Some(usual) = self.usual else { return false };
+        self.are_errors_as_many_as_missing(usual)
+            || self.do_clients_back_off()
+            || (self.do_failed_scripts_explain_fall(usual) && self.do_fewer_scripts_succeed())
+    }
+
+    /// A job that sends long pipelines needs few reads from the network, so the reads alone do not show what is missing.
+    fn do_fewer_scripts_succeed(&self) -> bool {
+        let usual_scripts = self.baseline.commands.iter().filter(|(name, _)| name.is_script());
+        let before: f64 = usual_scripts.map(|(_, rate)| f64::from(*rate)).sum();
+        let now = CommandRates::sum_scripts(&self.rates.commands).successful;
+        now < before && has_changed(before, now, self.rates.seconds)
     }
 
     /// Whether so many errors per second are at least half of the new ones.
@@ -40,17 +58,20 @@ impl NodeRates<'_> {
         errors >= self.new_errors.sum / 2.0
     }
 
+    fn are_errors_as_many_as_missing(&self, usual: Level) -> bool {
+        usual.successful - self.level.successful <= REQUESTS_PER_ERROR * self.new_errors.sum
+    }
+
     /// The commands inside a script count as requests, and may be any number. So a failing script is compared with what clients
     /// send.
-    fn have_errors_replaced_requests(&self, usual: Level) -> bool {
+    fn do_failed_scripts_explain_fall(&self, usual: Level) -> bool {
         let failed_scripts = CommandRates::sum_scripts(&self.new_errors.commands).failed;
         let reads = if self.is_most(self.outside.failed_scripts_elsewhere) {
             READS_PER_SCRIPT_FAILING_EVERYWHERE
         } else {
             READS_PER_FAILED_SCRIPT
         };
-        usual.successful - self.level.successful <= REQUESTS_PER_ERROR * self.new_errors.sum
-            || (self.is_most(failed_scripts) && usual.reads - self.level.reads <= reads * failed_scripts)
+        self.is_most(failed_scripts) && usual.reads - self.level.reads <= reads * failed_scripts
     }
 
     /// Whether the other shards still have most of the requests that they had next to the usual load of this one.

@@ -191,6 +191,15 @@ pub struct RequestErrors {
     pub failure: Failure,
     /// The first poll that showed it; `None` if it may be older than the first reply of the node.
     pub since: Option<MonotonicTime>,
+    /// The fall of the requests in a lockout that began before the exporter started. The earlier rate is an estimate.
+    pub fall_before_start: Option<RequestFall>,
+}
+
+/// The successful requests per second of a node before a sign of trouble rose, and now.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct RequestFall {
+    pub before: f64,
+    pub now: f64,
 }
 
 /// Successful requests have almost stopped.

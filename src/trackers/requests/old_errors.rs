@@ -3,6 +3,8 @@
 //! The counters of a server since its start show which share of the calls of each command has failed. They do not show when, so
 //! errors are old only up to twice that share. Keys move between shards, so one share counts for all nodes: that of the whole cluster, or
 //! a higher one of a node with many errors.
+//!
+//! Errors are not old while they cost successful requests: see `fall`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -76,6 +78,13 @@ pub(super) struct NewErrors {
 }
 
 impl NewErrors {
+    /// All errors of a node, as if none were old.
+    pub(super) fn from_all(rates: &RequestRates) -> Self {
+        let is_needed = |it: &&CommandRates| it.failed > 0.0 || it.failed_calls > 0.0 || it.name.is_script();
+        let commands = Vec::from_iter(rates.commands.iter().filter(is_needed).cloned());
+        Self { sum: rates.sum_own_errors(), commands }
+    }
+
     /// Lowers the errors to at most so many per second.
     pub(super) fn limit_to(&mut self, most: f64) {
         self.sum = self.sum.min(most);
@@ -125,8 +134,7 @@ impl OldErrors {
         working: &BTreeMap<CommandName, f32>,
         now: MonotonicTime,
     ) -> NewErrors {
-        let is_needed = |it: &&CommandRates| it.failed > 0.0 || it.failed_calls > 0.0 || it.name.is_script();
-        let mut commands = Vec::from_iter(rates.commands.iter().filter(is_needed).cloned());
+        let NewErrors { sum: all, mut commands } = NewErrors::from_all(rates);
 
         let mut old_calls = 0.0;
         for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
@@ -147,7 +155,6 @@ impl OldErrors {
         }
 
         // Each of the three may be too low: old calls may be no failed requests, and some errors belong to no certain command.
-        let all = rates.sum_own_errors();
         let certain = commands.iter().map(|command| command.failed).sum();
         let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
         NewErrors { sum, commands }

@@ -3,11 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
-use super::facts::{COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestRates, TrafficStop};
+use super::early_lockout::EarlyLockout;
+use super::facts::{
+    COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestFall, RequestRates, TrafficStop,
+};
+use super::fall::{FallWatch, Successes};
 use super::lockout::LockoutOnset;
 use super::node_rates::{NodeRates, OutsideFacts};
-use super::old_errors::OldErrors;
-use super::rate_before_fault::RecentRequests;
+use super::old_errors::{NewErrors, OldErrors};
+use super::rate_before_fault::{RecentRequests, has_changed};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::time::MonotonicTime;
@@ -16,6 +20,8 @@ use rce_cluster::model::time::MonotonicTime;
 const RETURNED: f64 = 0.3;
 /// Seconds after which a stop is the new normal.
 const MAX_STOP_SECONDS: f64 = 3600.0;
+/// Share of the successful requests that is left when errors have cost too many of them to be old.
+const LEFT_NEXT_TO_ERRORS: f64 = 0.8;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RoleHistory {
@@ -27,12 +33,24 @@ pub(super) struct RoleHistory {
     pub(super) recent: RecentRequests,
     #[serde(default)]
     pub(super) lockout: LockoutOnset,
+    #[serde(default)]
+    pub(super) early_lockout: Option<EarlyLockout>,
+    /// Whether the requests fell when errors rose that count as old.
+    #[serde(default)]
+    old_error_rise: FallWatch,
 }
 
 impl RoleHistory {
     /// Whether the node has errors that were seen to begin.
     pub(super) fn has_seen_errors_begin(&self) -> bool {
         self.trouble_since.is_some_and(|(_, was_seen)| was_seen)
+    }
+
+    /// The successful requests per second with which a later fall is compared. It is the lower of the usual and the recent rate,
+    /// so that neither a short job nor a job that has ended raises it.
+    pub(super) fn find_rate_before_fall(&self) -> Option<f64> {
+        let usual = self.baseline.usual()?.successful;
+        Some(self.recent.measure().map_or(usual, |recent| recent.high.min(usual)))
     }
 
     /// Judges new rates, and learns from them if the node serves its requests.
@@ -57,7 +75,13 @@ impl RoleHistory {
 
         let usual =
             self.baseline.usual().map(|usual| Level { refused_logins: outside.refused_logins, ..usual });
-        let node = NodeRates { rates, new_errors, level, outside, baseline: &self.baseline, usual, limits };
+        let baseline = &self.baseline;
+        let mut node =
+            NodeRates { rates, new_errors, level, outside, baseline, usual, fall_before_start: None, limits };
+        self.old_error_rise = self.recount_old_errors(&mut node, now);
+        node.fall_before_start = follow_early_lockout(&mut self.early_lockout, &node, now);
+        let fall_before_start = node.fall_before_start;
+
         let is_lockout = self.lockout.update(&node, now);
         let found = node.find_level(is_lockout);
         self.stop = if member.owns_slots() { self.find_stop(level, now) } else { None };
@@ -65,6 +89,7 @@ impl RoleHistory {
         let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
         if !outside.is_abnormal
             && !is_refusing
+            && !self.old_error_rise.is_undecided(now)
             && found.as_ref().is_none_or(|(level, _)| *level == ErrorLevel::Tolerated)
         {
             self.baseline.add_level(rates, level, now);
@@ -75,7 +100,41 @@ impl RoleHistory {
             return None;
         };
         let (since, was_seen) = *self.trouble_since.get_or_insert((now, !is_learning));
-        Some(RequestErrors { level, failure, since: was_seen.then_some(since) })
+        Some(RequestErrors { level, failure, since: was_seen.then_some(since), fall_before_start })
+    }
+
+    /// Counts old errors as new ones of the `node` if its successful requests fell as they rose. Returns the updated watch.
+    fn recount_old_errors(&self, node: &mut NodeRates<'_>, now: MonotonicTime) -> FallWatch {
+        let Some(usual) = node.usual else { return FallWatch::default() };
+        let errors = node.level.errors;
+        let rise = errors - usual.errors;
+        let has_risen = node.is_frequent(rise) && has_changed(usual.errors, errors, node.rates.seconds);
+        if !has_risen {
+            return FallWatch::default();
+        }
+
+        let mut watch = self.old_error_rise;
+        if node.new_errors.sum >= rise / 2.0 {
+            // Most of the rise counts as new anyway.
+            return watch;
+        }
+
+        let mut risen_errors = NewErrors::from_all(node.rates);
+        risen_errors.limit_to(rise);
+        let without_old_errors = std::mem::replace(&mut node.new_errors, risen_errors);
+
+        watch.add_sign(rise, self.find_rate_before_fall(), now);
+        if watch.find_fall().is_some() || node.are_failing_requests_missing() {
+            let successes = Successes { per_second: node.rates.successful, seconds: node.rates.seconds };
+            watch.compare(successes, LEFT_NEXT_TO_ERRORS, now);
+        } else {
+            watch.skip_comparison();
+        }
+
+        if watch.find_fall().is_none() {
+            node.new_errors = without_old_errors;
+        }
+        watch
     }
 
     fn find_stop(&self, level: Level, now: MonotonicTime) -> Option<TrafficStop> {
@@ -95,4 +154,20 @@ impl RoleHistory {
         (before >= MIN_STOPPED_REQUESTS && level.successful <= COLLAPSED * before && !may_be_usual)
             .then_some(TrafficStop { seen_at: now, before })
     }
+}
+
+/// Adds a measurement to a lockout that may have begun before the exporter started. Returns the fall of the requests while it lasts.
+fn follow_early_lockout(
+    lockout: &mut Option<EarlyLockout>,
+    node: &NodeRates<'_>,
+    now: MonotonicTime,
+) -> Option<RequestFall> {
+    let counted = lockout.as_mut()?;
+    let is_refusing = node.is_frequent(node.rates.refused_logins());
+    let fall = if is_refusing { counted.add_refusals(node.rates, now) } else { None };
+
+    if counted.is_over(node.rates, now) {
+        *lockout = None;
+    }
+    fall
 }

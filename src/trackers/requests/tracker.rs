@@ -11,7 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::counters::Counters;
+use super::early_lockout::EarlyLockout;
 use super::facts::{NodeRequests, divide};
+use super::fall::Successes;
 use super::node_rates::OutsideFacts;
 use super::old_errors::{Lifetimes, OldErrors};
 use super::rate_before_fault::{Onset, RateBeforeFault, RecentRequests};
@@ -128,6 +130,16 @@ impl RequestTracker {
         all
     }
 
+    /// The successful requests per second of a node with which a later fall is compared; `None` if none were measured.
+    pub(crate) fn find_rate_before_fall(&self, node: NodeId) -> Option<f64> {
+        self.roles.get(&node)?.find_rate_before_fall()
+    }
+
+    /// The successful requests of a node up to its last reply; `None` until it has replied twice.
+    pub(crate) fn estimate_successes(&self, node: NodeId) -> Option<Successes> {
+        self.counters.get(&node)?.estimate_successes()
+    }
+
     fn find_failing_redirects(&mut self, view: &ClusterView, conditions: &Conditions<'_>, limits: &Limits) {
         // A redirect to an owner that does not reply cannot be followed up.
         let is_complete =
@@ -214,6 +226,9 @@ impl RequestTracker {
             let was_unread = self.old_errors.take_unread(member.id, &reading);
             if was_unread && !role.has_seen_errors_begin() {
                 lifetimes.add(&reading);
+            }
+            if was_unread && let Some(uptime) = snapshot.uptime_seconds() {
+                role.early_lockout = EarlyLockout::from_first_reading(&reading, uptime, snapshot.queried_at);
             }
             counters.add_reply(snapshot, &reading, &role.baseline, limits);
         }

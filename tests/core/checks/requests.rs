@@ -6,6 +6,7 @@ mod errors;
 mod excuses;
 mod expected_errors;
 mod explained_falls;
+mod fallen_requests;
 pub(super) mod figures;
 mod logins;
 mod normal_operation;

@@ -4,7 +4,7 @@ use crate::checks::prelude::*;
 use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::error_codes::{NOAUTH, OTHER};
 use rce_cluster::model::formats::{format_number, format_percent, format_rate};
-use rce_trackers::requests::{CommandRates, ErrorLevel, Failure, RequestRates};
+use rce_trackers::requests::{CommandRates, ErrorLevel, Failure, RequestErrors, RequestRates};
 
 /// Share of the calls from which all of them count as failing. The others began before the fault.
 const EVERY: f64 = 0.97;
@@ -19,7 +19,7 @@ pub(super) fn describe_logins(
     finding: Finding,
     node: Node<'_>,
     rates: &RequestRates,
-    level: ErrorLevel,
+    errors: &RequestErrors,
     duration: &str,
 ) -> Finding {
     let mut refused = Vec::new();
@@ -36,8 +36,11 @@ pub(super) fn describe_logins(
         ));
     }
 
-    let (start, end) = match level {
+    let (start, end) = match errors.level {
         ErrorLevel::Severe => ("Applications are locked out", ""),
+        ErrorLevel::Notable if errors.fall_before_start.is_some() => {
+            ("Applications are probably locked out", "")
+        }
         ErrorLevel::Notable => {
             ("Logins of applications fail", " Connections that were open before may still work.")
         }
@@ -49,9 +52,17 @@ pub(super) fn describe_logins(
         ErrorLevel::Tolerated => ("Refused logins", " Other clients are served."),
     };
 
+    let mut details = format!("It has refused {}{duration}.{end}", refused.join(" and "));
+    if let Some(fall) = errors.fall_before_start {
+        let before = format_number(fall.before);
+        let now = format_rate(fall.now);
+        details +=
+            &format!(" Before the exporter started, about {before} requests/s succeeded, and now {now}.");
+    }
+
     finding
         .with_headline(format!("{start} on {node} ({}).", format_rate(rates.refused_logins())))
-        .with_details(format!("It has refused {}{duration}.{end}", refused.join(" and ")))
+        .with_details(details)
         .in_situation("logins_are_refused")
 }
 

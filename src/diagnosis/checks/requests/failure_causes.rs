@@ -71,7 +71,7 @@ fn build_finding<'a>(
 
     let mut finding = Finding::new(Subject::node(node.member), "").with_nodes(role::NODE, [node.member]);
     finding = match &errors.failure {
-        Failure::Logins => describe_logins(finding, node, rates, errors.level, &duration),
+        Failure::Logins => describe_logins(finding, node, rates, errors, &duration),
         failure => add_cause(
             context,
             describe_errors(finding, node, rates, failure, &duration),

@@ -1,0 +1,131 @@
+//! Finds out whether the successful requests of a node fell when a sign of trouble rose, such as errors or the time of replies.
+//!
+//! Each of the two proves little alone. Requests also fall when a job ends, errors may be expected, and slow replies may come
+//! from the exporter's own path. If both begin together, clients suffer. The sign is then not old, not usual, and not the
+//! exporter's own fault, for as long as the requests stay low.
+
+use serde::{Deserialize, Serialize};
+
+use super::baseline::MIN_USUAL_REQUESTS;
+use super::facts::RequestFall;
+use super::rate_before_fault::has_changed;
+use rce_cluster::model::time::MonotonicTime;
+
+/// Seconds after a rise in which the requests must fall. A rate covers up to the last 45 seconds.
+const MAX_DELAY_SECONDS: f64 = 60.0;
+/// Measurements that are compared in any case, for polls that are far apart.
+const MIN_COMPARISONS: u8 = 3;
+/// Factor by which a sign must grow within that time for its rise to go on, as it does in a rolling deployment.
+const CONTINUED_RISE: f64 = 1.1;
+/// Factor by which a sign must grow later to count as a new rise.
+const NEW_RISE: f64 = 2.0;
+
+/// The successful requests of a node in the last seconds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Successes {
+    pub(super) per_second: f64,
+    pub(super) seconds: f64,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Rise {
+    /// The value of the sign when it last rose.
+    size: f64,
+    /// The successful requests per second before the rise.
+    before: f64,
+    /// The successful requests per second now, if they have fallen.
+    fallen_to: Option<f64>,
+    /// When the sign last rose, or when the requests were last seen low.
+    seen_at: MonotonicTime,
+    /// The measurements since `seen_at`.
+    comparisons: u8,
+}
+
+impl Rise {
+    fn is_compared(&self, now: MonotonicTime) -> bool {
+        self.fallen_to.is_some()
+            || self.comparisons < MIN_COMPARISONS
+            || now.seconds_since(self.seen_at) <= MAX_DELAY_SECONDS
+    }
+}
+
+/// Follows one sign of trouble on one node, and the successful requests next to it.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct FallWatch {
+    rise: Option<Rise>,
+}
+
+impl FallWatch {
+    /// Adds a measurement in which the sign has this `size`. `before` is the rate of successful requests up to now.
+    pub(crate) fn add_sign(&mut self, size: f64, before: Option<f64>, now: MonotonicTime) {
+        if let Some(rise) = &mut self.rise {
+            if rise.is_compared(now) {
+                if size > CONTINUED_RISE * rise.size {
+                    *rise = Rise { size, seen_at: now, comparisons: 0, ..*rise };
+                }
+                return;
+            }
+            if size <= NEW_RISE * rise.size {
+                return;
+            }
+        }
+
+        let before = before.unwrap_or(0.0);
+        self.rise = Some(Rise { size, before, fallen_to: None, seen_at: now, comparisons: 0 });
+    }
+
+    /// Forgets a sign that has ended.
+    pub(crate) fn end_sign(&mut self) {
+        self.rise = None;
+    }
+
+    /// Compares the requests with those before the rise. They have fallen if at most this `share` of them is left, and they are
+    /// back when half of the gap to that share has closed: with a share of 70 %, at 85 %.
+    pub(crate) fn compare(&mut self, successes: Successes, share: f64, now: MonotonicTime) {
+        let Some(rise) = self.rise.as_mut().filter(|rise| rise.is_compared(now)) else { return };
+        let Successes { per_second, seconds } = successes;
+
+        let has_fallen = if rise.fallen_to.is_some() {
+            per_second <= rise.before * (1.0 + share) / 2.0
+        } else {
+            rise.before >= MIN_USUAL_REQUESTS
+                && per_second <= rise.before * share
+                && has_changed(rise.before, per_second, seconds)
+        };
+
+        if has_fallen {
+            *rise = Rise { fallen_to: Some(per_second), seen_at: now, comparisons: 0, ..*rise };
+        } else {
+            rise.fallen_to = None;
+            rise.comparisons = rise.comparisons.saturating_add(1);
+        }
+    }
+
+    /// Adds a measurement in which the sign cannot be the reason for missing requests.
+    pub(super) fn skip_comparison(&mut self) {
+        if let Some(rise) = &mut self.rise {
+            rise.comparisons = rise.comparisons.saturating_add(1);
+        }
+    }
+
+    pub(crate) fn has_sign(&self) -> bool {
+        self.rise.is_some()
+    }
+
+    /// Whether the sign is there, and the node had enough requests before it to show a fall.
+    pub(crate) fn can_show_fall(&self) -> bool {
+        self.rise.is_some_and(|rise| rise.before >= MIN_USUAL_REQUESTS)
+    }
+
+    /// Whether the sign has risen so recently that the requests may still turn out to have fallen with it.
+    pub(super) fn is_undecided(&self, now: MonotonicTime) -> bool {
+        self.can_show_fall()
+            && self.rise.is_some_and(|rise| rise.fallen_to.is_none() && rise.is_compared(now))
+    }
+
+    /// `None` unless the requests fell as the sign rose, and are still low.
+    pub(crate) fn find_fall(&self) -> Option<RequestFall> {
+        let rise = self.rise?;
+        Some(RequestFall { before: rise.before, now: rise.fallen_to? })
+    }
+}
