@@ -223,7 +223,7 @@ impl Trackers {
         let counter_rates = self.counter_rates.update(view);
         let hit_rates = self.hit_rates.update(view, previous);
         let write_pauses = self.write_pauses.update(view);
-        let loads = self.load.update(view, &clock_offsets, &full_syncs, limits);
+        let loads = self.load.update(view, &clock_offsets, &full_syncs, &self.requests, limits);
         let signs = service_signs::complete_signs(view, &loads, &write_pauses, limits.node_response_seconds);
         if let Some(last) = last_with_slots {
             let facts = MemberFacts { signs: &signs, loads: &loads, pauses: &write_pauses };

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use crate::requests::RequestFall;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::info::Number;
@@ -186,6 +187,10 @@ pub struct SlowReplies {
     pub usual_seconds: f64,
     /// When the first one came.
     pub since: MonotonicTime,
+    /// The fall of the node's successful requests that began with them.
+    pub fall: Option<RequestFall>,
+    /// Whether most of them came in polls in which most nodes were late.
+    pub are_most_nodes_late: bool,
 }
 
 /// Requests of the exporter to one node, and how many of them have lost a packet.

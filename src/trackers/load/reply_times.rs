@@ -2,7 +2,10 @@
 //!
 //! A reply is slow if it exceeds the node's usual time by `slow_reply_seconds`, and takes twice that time. Time in which the exporter
 //! itself did not run is not counted, and neither is a lost packet or a measured stall.
-//! If most nodes are late in the same poll, only the busy ones count.
+//!
+//! If most nodes are late in the same poll, the exporter's own path may be slow, so only the busy nodes count. And a time that
+//! lasts for an hour becomes the usual one. Neither holds while the successful requests have fallen since the replies became late:
+//! see `requests::fall`. After a restart, `paths` keeps slow replies from becoming usual at once.
 //!
 //! A node that has been busy ever since the exporter started has no usual time of its own, and gets the longest one of the other
 //! nodes.
@@ -10,10 +13,13 @@
 use std::collections::VecDeque;
 
 use super::facts::SlowReplies;
+use super::paths::NodePath;
 use super::stalls::find_tolerated_wait;
+use super::surroundings::{EarlierReplies, Surroundings, is_late};
+use crate::requests::RequestFall;
 use crate::statistics::lower_median;
 use rce_cluster::model::check_limits::Limits;
-use rce_cluster::model::cluster_view::{ClusterView, Member, measure_response};
+use rce_cluster::model::cluster_view::{Member, measure_response};
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
@@ -39,50 +45,8 @@ const MAX_USUAL_BUSY: f64 = 0.85;
 const MIN_BUSY: f64 = 0.5;
 /// Number of the last queries that the network must hold up for the link of a node to be broken.
 const MIN_LOST: u32 = 14;
-
-/// What the replies of one node are compared with.
-pub(super) struct Surroundings<'a> {
-    view: &'a ClusterView,
-    limits: &'a Limits,
-    /// The longest usual time of any node.
-    usual_of_peers: Option<f64>,
-    are_most_late: bool,
-    do_most_lose_packets: bool,
-}
-
-impl<'a> Surroundings<'a> {
-    /// `replies` are those of the members.
-    pub(super) fn new<'b>(
-        view: &'a ClusterView,
-        replies: impl Iterator<Item = Option<&'b ReplyTimes>>,
-        limits: &'a Limits,
-    ) -> Self {
-        let mut new =
-            Self { view, limits, usual_of_peers: None, are_most_late: false, do_most_lose_packets: false };
-        let mut late = 0;
-        let mut losing = 0;
-        let mut all = 0;
-
-        for (member, replies) in view.members.iter().zip(replies) {
-            if replies.is_some_and(|it| it.lost != 0) {
-                losing += 1;
-            }
-
-            let Some(usual) = replies.and_then(ReplyTimes::usual) else { continue };
-            new.usual_of_peers = Some(usual.max(new.usual_of_peers.unwrap_or(0.0)));
-            let Some(time) = member.snapshot.as_ref().and_then(|it| it.response_time) else { continue };
-            if new.is_late(time.as_secs_f64(), usual) {
-                late += 1;
-            }
-            all += 1;
-        }
-        Self { are_most_late: late > 1 && 2 * late > all, do_most_lose_packets: 2 * losing > all, ..new }
-    }
-
-    fn is_late(&self, seconds: f64, usual: f64) -> bool {
-        seconds - usual > usual.max(self.limits.slow_reply_seconds)
-    }
-}
+/// Number of the first queries in which the usual time is limited by that of the other nodes. Some may miss the first polls.
+const FIRST_QUERIES: u64 = 12;
 
 /// A slow or missing reply.
 #[derive(Clone, Copy, Debug)]
@@ -92,6 +56,7 @@ struct SlowReply {
     at: MonotonicTime,
     /// `None` if it was missing.
     seconds: Option<f64>,
+    are_most_nodes_late: bool,
 }
 
 /// The response times of one node.
@@ -105,12 +70,22 @@ pub(super) struct ReplyTimes {
     slow: VecDeque<SlowReply>,
     /// Since when there have been slow replies in the window.
     slow_since: MonotonicTime,
+    /// The number of the last query with a late reply, whether that counted as slow or not.
+    last_late_query: u64,
+    /// The number of the last replies that were all late.
+    late_in_a_row: usize,
+    /// Seconds by which the usual time may exceed that of the fastest node; `None` if the node was not known before a restart.
+    inherited_excess: Option<f64>,
 }
 
 impl ReplyTimes {
     /// The usual response time; `None` if the node has never replied while it was not busy.
     pub(super) fn usual(&self) -> Option<f64> {
         self.shortest.iter().map(|(_, seconds)| *seconds).reduce(f64::min)
+    }
+
+    pub(super) fn summarize(&self) -> EarlierReplies {
+        EarlierReplies { usual_seconds: self.usual(), has_lost_packets: self.lost != 0 }
     }
 
     /// Whether at most one recent reply was slow.
@@ -123,6 +98,7 @@ impl ReplyTimes {
         &mut self,
         member: &Member,
         busy: Option<f64>,
+        path: &mut NodePath,
         surroundings: &Surroundings<'_>,
     ) -> Option<SlowReplies> {
         let snapshot = member.snapshot.as_deref()?;
@@ -131,15 +107,29 @@ impl ReplyTimes {
             || matches!(member.query_error(), Some(QueryError::Busy(_)));
         let response = if is_missing { None } else { measure_response(surroundings.view, snapshot) };
         let seconds = response.map(|time| time.as_secs_f64());
-        if !is_missing && let Some(time) = snapshot.response_time {
-            self.learn(at, time.as_secs_f64(), busy, surroundings);
+
+        path.follow_role(member.owns_slots());
+        self.inherit_usual(at, path, surroundings);
+        let holds_usual = do_late_replies_cost_requests(path, surroundings);
+        if !is_missing
+            && !holds_usual
+            && let Some(time) = snapshot.response_time
+        {
+            self.learn(at, time.as_secs_f64(), busy, surroundings.limits);
+        }
+        path.held_usual_seconds = if holds_usual { self.usual() } else { None };
+        if let Some((usual, fastest)) = self.usual().zip(surroundings.fastest) {
+            path.excess_seconds = Some((usual - fastest).max(0.0));
         }
 
         let usual = self.usual().or(surroundings.usual_of_peers).unwrap_or(0.0);
+        let late_seconds = seconds.filter(|seconds| is_late(*seconds, usual, surroundings.limits));
+        self.watch_requests(member, at, late_seconds, path, surroundings);
+        let fall = if holds_usual { path.late_replies.find_fall() } else { None };
+
         let is_busy = busy.is_some_and(|share| share >= MIN_BUSY);
-        let concerns_node = self.add_wait(snapshot, is_busy, surroundings);
-        let is_slow =
-            concerns_node && seconds.map_or(is_missing, |seconds| surroundings.is_late(seconds, usual));
+        let concerns_node = self.add_wait(snapshot, is_busy, fall.is_some(), surroundings);
+        let is_slow = concerns_node && (is_missing || late_seconds.is_some());
 
         self.queries += 1;
         self.slow.retain(|slow| self.queries - slow.query < WINDOW);
@@ -147,18 +137,73 @@ impl ReplyTimes {
             self.slow_since = at;
         }
         if is_slow {
-            self.slow.push_back(SlowReply { query: self.queries, at, seconds });
+            let are_most_nodes_late = surroundings.are_most_late;
+            self.slow.push_back(SlowReply { query: self.queries, at, seconds, are_most_nodes_late });
         }
-        self.judge(at, usual, surroundings.limits)
+        self.judge(at, usual, fall, surroundings.limits)
+    }
+
+    /// Limits the usual time of a node that was known before the exporter or the node restarted.
+    fn inherit_usual(&mut self, at: MonotonicTime, path: &NodePath, surroundings: &Surroundings<'_>) {
+        if self.queries == 0 {
+            self.inherited_excess = path.excess_seconds.map(|_| surroundings.largest_excess);
+            if let Some(held) = path.held_usual_seconds {
+                self.add_time(at, held);
+            }
+        }
+
+        if self.queries < FIRST_QUERIES
+            && let Some((fastest, excess)) = surroundings.fastest.zip(self.inherited_excess)
+        {
+            self.add_time(at, fastest + excess);
+        }
+    }
+
+    /// Follows whether the successful requests fall as the replies become late. `late_seconds` is the time of a late reply.
+    fn watch_requests(
+        &mut self,
+        member: &Member,
+        at: MonotonicTime,
+        late_seconds: Option<f64>,
+        path: &mut NodePath,
+        surroundings: &Surroundings<'_>,
+    ) {
+        let requests = surroundings.requests;
+        let watch = &mut path.late_replies;
+
+        self.late_in_a_row = if late_seconds.is_some() { self.late_in_a_row + 1 } else { 0 };
+        if let Some(seconds) = late_seconds {
+            self.last_late_query = self.queries;
+            watch.add_sign(seconds, requests.find_rate_before_fall(member.id), at);
+        } else if self.is_calm() && self.queries - self.last_late_query > MAX_QUIET_QUERIES {
+            watch.end_sign();
+        }
+
+        if watch.has_sign()
+            && let Some(successes) = requests.estimate_successes(member.id)
+        {
+            watch.compare(successes, surroundings.limits.fallen_requests_ratio, at);
+        }
     }
 
     /// Adds what has held up a query, and returns whether a late reply to it counts.
-    fn add_wait(&mut self, snapshot: &NodeSnapshot, is_busy: bool, surroundings: &Surroundings<'_>) -> bool {
+    fn add_wait(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        is_busy: bool,
+        costs_requests: bool,
+        surroundings: &Surroundings<'_>,
+    ) -> bool {
         let wait = snapshot.pings.find_wait(snapshot.queried_at);
         let is_lost = snapshot.pings.was_overtaken(snapshot.queried_at);
         let is_on_link = is_lost || wait.is_some_and(|it| it.scope == Scope::EachConnection && !is_busy);
         self.lost = (self.lost << 1 | u64::from(is_on_link)) % (1 << WINDOW);
         if is_on_link {
+            // Single lost packets do not delay each reply, and those of the exporter alone cost no requests.
+            if costs_requests && self.late_in_a_row >= MIN_SLOW {
+                return true;
+            }
+
             let is_broken =
                 self.lost.count_ones() >= MIN_LOST || self.lost.trailing_ones() >= MIN_SLOW as u32;
             return is_broken && !is_lost && !surroundings.do_most_lose_packets;
@@ -169,17 +214,22 @@ impl ReplyTimes {
             && wait.is_some_and(|it| {
                 it.scope == Scope::Node && it.seconds() >= find_tolerated_wait(surroundings.limits)
             });
-        is_busy || !(is_stall || surroundings.are_most_late)
+        let may_be_own_path = surroundings.are_most_late && !costs_requests;
+        is_busy || !(is_stall || may_be_own_path)
     }
 
     /// Adds a response time to those that show what is usual. A slow reply does not if its node is busy, or may be so.
-    fn learn(&mut self, at: MonotonicTime, seconds: f64, busy: Option<f64>, surroundings: &Surroundings<'_>) {
+    fn learn(&mut self, at: MonotonicTime, seconds: f64, busy: Option<f64>, limits: &Limits) {
         let is_first = self.queries == 0;
-        let is_fast = !surroundings.is_late(seconds, self.usual().unwrap_or(0.0));
+        let is_fast = !is_late(seconds, self.usual().unwrap_or(0.0), limits);
         if !is_fast && busy.map_or(is_first, |busy| busy >= MAX_USUAL_BUSY) {
             return;
         }
+        self.add_time(at, seconds);
+    }
 
+    /// Adds a time to the present period, or begins the next period with it.
+    fn add_time(&mut self, at: MonotonicTime, seconds: f64) {
         match self.shortest.back_mut() {
             Some((start, shortest)) if at.seconds_since(*start) < PERIOD_SECONDS => {
                 *shortest = shortest.min(seconds);
@@ -191,7 +241,13 @@ impl ReplyTimes {
         }
     }
 
-    fn judge(&mut self, now: MonotonicTime, usual_seconds: f64, limits: &Limits) -> Option<SlowReplies> {
+    fn judge(
+        &mut self,
+        now: MonotonicTime,
+        usual_seconds: f64,
+        fall: Option<RequestFall>,
+        limits: &Limits,
+    ) -> Option<SlowReplies> {
         let first = *self.slow.front()?;
         let last = *self.slow.back()?;
         let count = self.slow.len();
@@ -219,6 +275,23 @@ impl ReplyTimes {
         }
 
         let share = count as f64 / (self.queries - first.query + 1) as f64;
-        Some(SlowReplies { share, seconds: lower_median(times)?, usual_seconds, since: self.slow_since })
+        let shared = self.slow.iter().filter(|slow| slow.are_most_nodes_late).count();
+        Some(SlowReplies {
+            share,
+            seconds: lower_median(times)?,
+            usual_seconds,
+            since: self.slow_since,
+            fall,
+            are_most_nodes_late: 2 * shared > count,
+        })
     }
+}
+
+/// Whether applications suffer from the late replies of a node. If most nodes are late, the requests must have fallen on most of
+/// them: on a single shard, a job may have ended.
+fn do_late_replies_cost_requests(path: &NodePath, surroundings: &Surroundings<'_>) -> bool {
+    if surroundings.are_most_late {
+        return surroundings.do_most_lose_requests;
+    }
+    path.late_replies.find_fall().is_some()
 }

@@ -11,16 +11,19 @@ use super::busy_time::{BusyReading, CommandReading};
 use super::facts::{NodeLoad, TimeUse};
 use super::link_delays::LinkDelays;
 use super::packet_loss::LossTracker;
-use super::reply_times::{ReplyTimes, Surroundings};
+use super::paths::NodePath;
+use super::reply_times::ReplyTimes;
 use super::saturation::{find_busy_limit, is_saturated};
 use super::slow_log::SlowLogTracker;
 use super::stall_causes::{FoundStall, Period};
 use super::stalls::{RecentStalls, find_shortest_stall};
+use super::surroundings::{EarlierReplies, Surroundings};
 use super::sync_times::SyncTimes;
 use super::time_use::measure_time_use;
 use super::waits::Waits;
 use crate::counters::{Continuity, Readings, Span, Window};
 use crate::replication::FullSyncs;
+use crate::requests::RequestTracker;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -60,10 +63,12 @@ struct ProcessLoad {
     load: NodeLoad,
 }
 
-/// The load of all nodes. Only long stalls are stored: reply times depend on where this process runs.
+/// The load of all nodes. The long stalls and the facts about the paths are stored.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
+    #[serde(default)]
+    paths: BTreeMap<NodeId, NodePath>,
     #[serde(skip)]
     processes: BTreeMap<NodeId, Box<ProcessLoad>>,
     /// Whether the last reply of any node to SLOWLOG GET was a refusal.
@@ -72,19 +77,24 @@ pub(crate) struct LoadTracker {
 }
 
 impl LoadTracker {
-    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order.
+    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. `requests` has not got
+    /// this view yet.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         clocks: &[Option<ClockOffset>],
         full_syncs: &[FullSyncs],
+        requests: &RequestTracker,
         limits: &Limits,
     ) -> Vec<NodeLoad> {
         self.processes.retain(|id, _| view.member(*id).is_some());
+        self.paths.retain(|id, _| view.member(*id).is_some());
         self.stalls.forget_old(view, limits);
 
-        let replies = view.members.iter().map(|member| Some(&self.processes.get(&member.id)?.replies));
-        let surroundings = Surroundings::new(view, replies, limits);
+        let replies = view.members.iter().map(|member| {
+            self.processes.get(&member.id).map_or_else(EarlierReplies::default, |it| it.replies.summarize())
+        });
+        let surroundings = Surroundings::new(view, replies, &self.paths, requests, limits);
         // If no node replies, the exporter may have waited only for its own network.
         let is_blind = are_all_silent(view);
 
@@ -116,7 +126,8 @@ impl LoadTracker {
 
             let busy = process.load.busy.map(|busy| busy.share);
             if !is_blind {
-                process.load.slow_replies = process.replies.add_query(member, busy, &surroundings);
+                let path = self.paths.entry(member.id).or_default();
+                process.load.slow_replies = process.replies.add_query(member, busy, path, &surroundings);
                 process.load.usual_response = process.replies.usual();
                 process.update_saturation(snapshot.queried_at, limits);
             }

@@ -10,6 +10,7 @@ mod saturation;
 mod slow_commands;
 mod slow_nodes;
 mod stalls;
+mod usual_times;
 pub(super) mod workload;
 
 use crate::common::scenario::CheckedPoll;

@@ -5,7 +5,8 @@
 //! A node with clients is also slow if it stalls again and again: see `repeated_stalls`. Long stalls of a primary are left to
 //! `slots_flapping`, so that one series sends one page.
 //!
-//! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be.
+//! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be,
+//! unless the successful requests have fallen at the same time.
 //! Heavy loss of packets is left to `node_unreachable`, unless the node's own traffic fills its link.
 //!
 //! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
@@ -25,7 +26,7 @@ use crate::checks::prelude::*;
 use crate::checks::slots::pages_for_stalls;
 use rce_cluster::model::cluster_view::measure_response;
 use rce_cluster::model::event_log::stall::{Stall, StallCause};
-use rce_cluster::model::formats::{format_busy, format_byte_rate, format_short_time};
+use rce_cluster::model::formats::{format_busy, format_byte_rate, format_rate, format_short_time};
 use rce_trackers::load::{NodeLoad, SlowReplies, TimeUse};
 use rce_trackers::requests::serves_clients;
 
@@ -175,6 +176,7 @@ fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_sl
     let situation = match (cause, stall) {
         (Some(cause), _) => cause.situation,
         (None, Some(stall)) => return with_stall_cause(context, finding, node.member, stall),
+        _ if slow_replies.as_ref().is_some_and(is_network_slow) => "network_is_slow",
         _ if are_most_slow => "most_nodes_are_slow",
         _ if slow_replies.is_some() && idle_time.is_some() => "thread_is_idle",
         _ => "node_is_slow",
@@ -182,6 +184,11 @@ fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_sl
 
     let finding = with_roles_for_load(context, finding, node).in_situation(situation);
     with_slow_clients(context, finding, node, RECENT_ENTRIES)
+}
+
+/// Whether most nodes reply slowly, and the requests show that applications wait for them, too.
+fn is_network_slow(slow: &SlowReplies) -> bool {
+    slow.are_most_nodes_late && slow.fall.is_some()
 }
 
 /// The longest recent stall with a known cause.
@@ -234,17 +241,25 @@ fn describe_slow_node(
     cause: Option<&LoadCause>,
     idle_time: Option<&TimeUse>,
 ) -> Finding {
-    let reason = match (cause, idle_time) {
+    let mut details = match (cause, idle_time) {
         (Some(cause), _) => cause.to_sentence(),
+        _ if is_network_slow(slow) => {
+            "Most nodes are slow, so the cause is probably the network or a host that they share.".to_owned()
+        }
         (None, Some(time)) => {
             let busy = format_busy(time.total());
             format!("That is probably because of its host or the network: its thread is only {busy} busy.")
         }
         (None, None) => String::new(),
     };
+    if let Some(fall) = slow.fall {
+        let before = format_rate(fall.before);
+        let now = format_rate(fall.now);
+        details += &format!(" Its successful requests have fallen from {before} to {now}.");
+    }
 
     let headline = format!("{node} replies slowly: {}.", describe_reply_times(slow));
-    Finding::new(Subject::node(node.member), headline).with_details(reason).with_magnitude(slow.seconds)
+    Finding::new(Subject::node(node.member), headline).with_details(details).with_magnitude(slow.seconds)
 }
 
 fn describe_full_link(node: Node<'_>, link: &FullLink) -> Finding {

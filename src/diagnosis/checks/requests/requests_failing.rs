@@ -180,6 +180,12 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         else {
             continue;
         };
+        // `node_slow` reports a fall that slow replies explain.
+        let slow_replies = context.history.loads.get(node.index).and_then(|load| load.slow_replies);
+        if slow_replies.is_some_and(|slow| slow.fall.is_some()) {
+            continue;
+        }
+
         let Some((stop, rates)) = requests.stop.zip(requests.recent.as_ref()) else { continue };
         stopped.push(node.member);
         before += stop.before;

@@ -5,6 +5,9 @@ use std::time::Duration;
 use redis_cluster_exporter::commands::Replies;
 use redis_cluster_exporter::model::finding::EvidenceValue;
 
+use super::workload::Work::{Counter, Delayed};
+use super::workload::with;
+use super::{USUAL, Workload};
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_all_with, poll_once, poll_twice, setup};
 use crate::common::scenario::commands;
@@ -55,4 +58,17 @@ fn disk_that_is_too_slow_for_the_aof_is_reported() {
     assert!(poll_twice(&delayed("9"), &delayed("9")).is_clear("node_slow"), "that was before");
     let rewriting = delayed("9").info("m1", "aof_rewrite_in_progress", "1");
     assert!(poll_twice(&delayed("7"), &rewriting).is_clear("node_slow"), "a rewrite keeps the disk busy");
+}
+
+#[test]
+fn rewrite_does_not_excuse_a_slow_disk_for_which_clients_wait() {
+    let mut workload = Workload::new();
+    workload.cluster =
+        workload.cluster.clone().info("m1", "aof_enabled", "1").info("m1", "aof_rewrite_in_progress", "1");
+    let delayed = with(&USUAL, &[Counter("aof_delayed_fsync", 0.2)]);
+    assert!(workload.poll(&delayed, 6).is_clear("node_slow"));
+
+    let checked = workload.poll(&with(&delayed, &[Delayed(1300)]), 1);
+
+    assert_eq!(checked.finding("node_slow").situation, "disk_is_slow");
 }
