@@ -6,6 +6,7 @@
 
 pub(crate) mod addresses;
 pub mod bus_counters;
+pub mod bus_queues;
 pub mod connections;
 pub mod counter_rates;
 pub mod counters;
@@ -37,6 +38,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use addresses::HostNameTracker;
+use bus_queues::BusQueueTracker;
 use connections::NewConnectionTracker;
 use counter_rates::CounterRateTracker;
 use data_loss::{
@@ -138,6 +140,8 @@ pub struct Trackers {
     slot_conflicts: SlotConflicts,
     #[serde(skip)]
     counter_rates: CounterRateTracker,
+    #[serde(skip)]
+    bus_queues: BusQueueTracker,
     #[serde(skip)]
     new_connections: NewConnectionTracker,
     #[serde(skip)]
@@ -318,6 +322,7 @@ impl Trackers {
             resident_growth: self.resident_growth.update(view),
             sizes_of_keys_with_ttl: self.key_sizes.update(view),
             flushes,
+            bus_queues: self.bus_queues.update(view, previous, &counter_rates),
             counter_rates,
             hit_rates,
             write_pauses,

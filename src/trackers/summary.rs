@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::bus_queues::BusQueue;
 use super::connections::NewConnections;
 use super::counter_rates::CounterRates;
 use super::data_loss::{
@@ -126,6 +127,9 @@ pub struct HistorySummary {
     pub settled_write_rates: Vec<Option<f64>>,
     /// Growth rates of each node's counters over the last minute; by index of the member.
     pub counter_rates: Vec<CounterRates>,
+    /// The messages that wait on the cluster bus, for the nodes that have any.
+    #[doc(hidden)]
+    pub bus_queues: BTreeMap<NodeId, BusQueue>,
     /// The slots that keep busy nodes busy, by node address; only while a check reports the load of the node.
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.

@@ -1,6 +1,7 @@
 //! Which nodes the exporter and their peers reach.
 
 mod bus_causes;
+mod bus_queues;
 mod cluster_bus;
 mod last_state;
 mod logins;

@@ -88,6 +88,16 @@ impl ClusterView {
         }
         contact
     }
+
+    /// The peers from which a member awaits an overdue pong although it does not flag them. Each has the seconds for which the ping
+    /// had waited when the node table was read.
+    #[doc(hidden)]
+    pub fn list_late_pings<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (&'a Member, f64)> {
+        member.doubtful_links().iter().filter_map(move |link| {
+            let seconds = measure_age(self, member, link.unanswered_ping?)?;
+            Some((self.member(link.peer)?, seconds))
+        })
+    }
 }
 
 /// Whether no other node hears from a member, and its peers have had their time to flag it. `was_lost` is the result of the previous

@@ -1,0 +1,67 @@
+//! Decides whether the messages of a node wait for a peer that is frozen or cut off.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use super::MIN_QUEUE_BYTES;
+use rce_cluster::model::cluster_nodes::{NodeId, NodeRow};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::replying_node::Node;
+
+/// The nodes that most of the cluster does not reach. They are looked for only if some node has a queue.
+pub(super) struct AbsentPeers<'a> {
+    view: &'a ClusterView,
+    ids: OnceCell<BTreeSet<NodeId>>,
+}
+
+impl<'a> AbsentPeers<'a> {
+    pub(super) fn new(view: &'a ClusterView) -> Self {
+        Self { view, ids: OnceCell::new() }
+    }
+
+    /// Whether the fullest buffer of a node is for a peer that is absent, or that this node flags. If that buffer is not known, any such
+    /// peer with a link counts.
+    pub(super) fn may_explain_queue(&self, node: Node<'_>) -> bool {
+        let absent = self.ids.get_or_init(|| {
+            let members = self.view.members.iter();
+            members.filter(|member| is_absent(self.view, member)).map(|member| member.id).collect()
+        });
+        let is_flagged = |id: NodeId| node.member.row_of(id).is_some_and(NodeRow::is_flagged);
+        if let Some(peer) = find_peer_of_queue(node) {
+            return absent.contains(&peer) || is_flagged(peer);
+        }
+
+        let flagged = node.member.last_pongs().iter().map(|(id, _)| *id).filter(|id| is_flagged(*id));
+        let mut peers = absent.iter().copied().chain(flagged).filter_map(|id| self.view.member(id));
+        peers.any(|peer| self.may_have_link(node.member, peer))
+    }
+
+    /// A host that refuses connections leaves no link on which messages could wait.
+    fn may_have_link(&self, node: &Member, peer: &Member) -> bool {
+        !self.view.is_stopped(peer) || !node.is_disconnected_from(peer.id)
+    }
+}
+
+fn is_absent(view: &ClusterView, member: &Member) -> bool {
+    if member.is_failed {
+        return true;
+    }
+    if member.is_up() {
+        return false;
+    }
+
+    let contact = view.find_peer_contact(member);
+    contact.missing >= contact.reaching
+}
+
+/// The peer of the fullest buffer. `None` if that buffer is nearly empty, as it is just after the full link was closed.
+fn find_peer_of_queue(node: Node<'_>) -> Option<NodeId> {
+    let links = node.snapshot.bus_links.as_ref().ok()?;
+    let limit = node.snapshot.bus_link_buffer_limit().filter(|limit| *limit > 0);
+    let least_bytes = limit.map_or(MIN_QUEUE_BYTES, |limit| MIN_QUEUE_BYTES.min(limit / 2));
+    if links.buffer_used_max < least_bytes {
+        return None;
+    }
+
+    links.slowest_peer
+}

@@ -1,0 +1,74 @@
+//! Joins the links that a node closes at `cluster-link-sendbuf-limit` into one problem. Each new link has an empty buffer, so the
+//! polls between two closings may show nothing.
+
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
+
+/// Seconds for which a closing is remembered.
+const WINDOW_SECONDS: f64 = 900.0;
+
+/// A series goes on until this multiple of its usual pause has passed without a closing.
+const PAUSE_FACTOR: f64 = 1.5;
+
+/// Seconds without a closing after which a series ends at the earliest.
+const MIN_SECONDS_TO_END: f64 = 30.0;
+
+/// The links that a node has closed at their limit since its start.
+pub fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {
+    snapshot.cluster_info.as_ref().ok()?.lines.unsigned("total_cluster_links_buffer_limit_exceeded")
+}
+
+/// The links that a node has closed lately.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct ClosedLinks {
+    pub count: u64,
+    /// Seconds since the first poll that showed one of them.
+    pub seconds: f64,
+}
+
+/// The recent polls that showed closed links, oldest first.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ClosingSeries(Vec<Closing>);
+
+#[derive(Clone, Copy, Debug)]
+struct Closing {
+    at: MonotonicTime,
+    links: u64,
+}
+
+impl ClosingSeries {
+    pub(super) fn add(&mut self, links: u64, at: MonotonicTime) {
+        self.0.push(Closing { at, links });
+    }
+
+    pub(super) fn forget_old(&mut self, now: MonotonicTime) {
+        self.0.retain(|closing| now.seconds_since(closing.at) <= WINDOW_SECONDS);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The closed links, if this poll shows one or the next one is to be expected.
+    pub(super) fn find_ongoing(&self, now: MonotonicTime) -> Option<ClosedLinks> {
+        let first = self.0.first()?;
+        let last = self.0.last()?;
+        let seconds_to_end =
+            self.measure_usual_pause().map_or(0.0, |pause| (pause * PAUSE_FACTOR).max(MIN_SECONDS_TO_END));
+        if now.seconds_since(last.at) > seconds_to_end {
+            return None;
+        }
+
+        let count = self.0.iter().map(|closing| closing.links).fold(0, u64::saturating_add);
+        Some(ClosedLinks { count, seconds: now.seconds_since(first.at) })
+    }
+
+    /// The second longest time between two closings, in seconds. The longest one may only separate two bursts: closings after 0, 5,
+    /// 300 and 305 seconds do not mean that a third burst follows.
+    fn measure_usual_pause(&self) -> Option<f64> {
+        let pairs = self.0.iter().zip(self.0.iter().skip(1));
+        let mut pauses = Vec::from_iter(pairs.map(|(one, next)| next.at.seconds_since(one.at)));
+        pauses.sort_by(|one, other| other.total_cmp(one));
+        pauses.get(1).copied()
+    }
+}
