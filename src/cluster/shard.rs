@@ -46,7 +46,7 @@ pub use election::{
 };
 pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub use histories::Histories;
-pub use liveness::{Liveness, find_liveness, is_serving};
+pub use liveness::{Liveness, find_liveness, is_dead_shard, is_serving};
 pub use loaded_keys::{
     count_keys_at_start, has_imported_keys, has_orphans_from_file, has_started_without_file,
 };

@@ -1,5 +1,6 @@
 //! Whether a node still works.
 
+use super::copies::find_winner;
 use super::presence::Presence;
 use crate::model::cluster_nodes::NodeRow;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -40,6 +41,17 @@ pub fn find_liveness(view: &ClusterView, member: &Member) -> Liveness {
         }
         Some(_) => Liveness::Unreadable,
     }
+}
+
+/// Whether neither the exporter nor a peer reaches a primary or any of its replicas. Pasted text cannot show that, because it may be
+/// from a node that is cut off, or may lack rows.
+pub fn is_dead_shard(view: &ClusterView, primary: &Member) -> bool {
+    if view.is_pasted || primary.is_up() {
+        return false;
+    }
+
+    let is_dead = |node: &Member| matches!(find_liveness(view, node), Liveness::Stopped | Liveness::Silent);
+    is_dead(primary) && view.followers(primary.id).all(is_dead) && find_winner(view, primary).is_none()
 }
 
 /// The flag FAIL is no proof: it stays for a while after a primary has returned. So the node must itself miss a peer that runs.

@@ -1,13 +1,15 @@
 //! What a fault costs clients: the slots on which commands fail, and their share of all commands. This subject has no check.
 //!
-//! Other subjects may compute the impact of their findings, and ask which primaries refuse all commands.
+//! Other subjects may compute the impact of their findings, and ask which primaries refuse all commands and which shards are dead.
 
 mod claimants;
+mod dead_shards;
 mod failing_slots;
 mod refusing_primaries;
 mod served_clients;
 
 pub(super) use claimants::{Claimants, is_on_losing_side};
+pub(super) use dead_shards::{DeadShards, describe_dead_shards};
 pub(super) use failing_slots::{
     confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
     slots_failing_with,

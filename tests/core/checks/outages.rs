@@ -1,5 +1,6 @@
 //! One outage is one story: its group of nodes, its steps, and the texts of its alerts up to their end.
 
+mod dead_shards;
 mod endings;
 mod groups;
 mod remaining_steps;

@@ -10,6 +10,7 @@ use super::bus_links::find_unannounced_bus_port;
 use crate::checks::addresses::find_outdated_addresses;
 use crate::checks::data_loss::{Recovery, choose_recovery};
 use crate::checks::failover::group_candidates;
+use crate::checks::impact::describe_dead_shards;
 use crate::checks::prelude::*;
 use rce_cluster::shard::{Presence, Votes, find_root};
 
@@ -85,10 +86,12 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
 
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
     let verb = choose_form(reachable.count(), "is", "are");
-    let headline = format!(
-        "Quorum lost: only {} of {primaries} {verb} reachable, so no failover can happen.",
-        reachable.count()
-    );
+    let votes = format!("{} of {primaries} {verb} reachable, so no failover can happen", reachable.count());
+    let finding = match describe_dead_shards(context.view, context.view.owners()) {
+        Some(dead) => Finding::new(Subject::cluster(), format!("{}, and the quorum is lost.", dead.loss))
+            .with_details(format!("{}. Only {votes}.", dead.nodes)),
+        None => Finding::new(Subject::cluster(), format!("Quorum lost: only {votes}.")),
+    };
     let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
 
     // They run, but the others cannot reach them.
@@ -106,7 +109,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     let isolated = context.view.voting_members().filter(|voter| {
         cut_off.iter().any(|it| it.id == voter.id) || context.view.find_presence(voter) == Presence::CutOff
     });
-    let finding = Finding::new(Subject::cluster(), headline)
+    let finding = finding
         .with_details(details)
         .with_evidence("voters", Count(voters as u64))
         .with_evidence("quorum", Count(quorum as u64))

@@ -25,7 +25,7 @@ use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::event_log::restart::RestartSign;
 use rce_cluster::model::formats::{capitalize, format_percent};
 use rce_cluster::model::impact::Effect;
-use rce_cluster::shard::{describe_outdated_epoch, failover_candidates, find_winner};
+use rce_cluster::shard::{describe_outdated_epoch, failover_candidates, find_winner, is_dead_shard};
 
 pub static CHECK: Check = check! {
     code: "slots_uncovered",
@@ -76,6 +76,9 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 
 /// Why more commands fail than those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
+
+/// Is added to the share of the slots of a shard without a live node. That makes it clearly worse than any shard which has one.
+const DEAD_SHARD_MAGNITUDE: f64 = 1.25;
 
 /// Ends the summary for unassigned slots if the cluster has only one node.
 pub const KNOWS_NO_OTHER: &str =
@@ -211,8 +214,13 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     };
     // The node comes first, since the steps are about it.
     let share = format_percent(slots.share());
+    let is_dead = is_dead_shard(context.view, owner);
+    let loss = if is_dead { "is down, and its shard has no live node" } else { state };
+    if is_dead {
+        finding.magnitude += DEAD_SHARD_MAGNITUDE;
+    }
     finding = finding
-        .with_headline(format!("{owner} {state}: {share} of the slots are uncovered."))
+        .with_headline(format!("{owner} {loss}: {share} of the slots are uncovered."))
         .with_details(circumstances)
         .with_details(format!("{}.", capitalize(&effect)));
 

@@ -1,7 +1,7 @@
-//! The summary of a group: what is gone, what the cluster has done, and what clients suffer.
+//! The summary of a group: the worst loss, what is gone, what the cluster has done, and what clients suffer.
 
 use super::nodes::{measure_spread, name_places};
-use crate::checks::impact::are_clients_served;
+use crate::checks::impact::{DeadShards, are_clients_served, describe_dead_shards};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_UNREACHABLE, SLOTS_UNCOVERED};
 use rce_cluster::model::finding::NodeGroup;
@@ -32,11 +32,6 @@ pub(super) fn describe_group<'a>(
     let is_cut_off = away.list().any(Member::is_up);
     let is_flagged = away.list().any(|node| node.flagged_by > 0);
 
-    let mut sentences = Vec::new();
-    if places.is_none() && away.ids.len() <= MAX_NAMED {
-        sentences.push(format!("The nodes are {}", away.list().join(", ")));
-    }
-
     let gone = match &places {
         Some((name, number)) => {
             let state = match (is_cut_off, is_flagged) {
@@ -56,19 +51,13 @@ pub(super) fn describe_group<'a>(
     let is_place = places.is_some();
     let name = places.map_or(count, |(name, _)| name);
     let splits = findings.iter().filter(|(check, _)| check.steps.ends_split_brain).count();
-    let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
-    let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
 
-    let headline = match splits {
-        1.. => format!("Split brain in {}: {gone}", format_count(splits, "shard")),
-        0 if carrier.steps.restores_votes => format!("Quorum lost: {gone}"),
-        0 if uncovered.is_empty() => capitalize(&gone),
-        0 => format!(
-            "{}, and {} of the slots are uncovered",
-            capitalize(&gone),
-            format_percent(uncovered.share())
-        ),
-    };
+    let mut sentences = describe_losses(away, findings, splits, &gone);
+    let headline = sentences.remove(0);
+    if !is_place && away.ids.len() <= MAX_NAMED {
+        sentences.push(format!("The nodes are {}", away.list().join(", ")));
+    }
+
     if carrier.is(&NODE_UNREACHABLE) && !is_flagged {
         sentences.push(own.summary.trim_end_matches('.').to_owned());
     } else {
@@ -93,6 +82,51 @@ pub(super) fn describe_group<'a>(
         NodeGroup { nodes: away.ids.clone(), is_place, name, title, roles: Vec::new() },
         GroupText { headline: headline + ".", details: sentences.join(". ") + "." },
     )
+}
+
+/// The headline and the first further sentences, with the worst loss first. `splits` is the number of shards with two primaries, and
+/// `gone` is the clause about the nodes that are away.
+///
+/// A split brain comes before a dead shard, because it loses more writes with each second.
+fn describe_losses(
+    away: &AwayNodes<'_>,
+    findings: &[(&Check, &Finding)],
+    splits: usize,
+    gone: &str,
+) -> Vec<String> {
+    let (carrier, _) = findings[0];
+    let is_quorum_lost = carrier.steps.restores_votes;
+    let dead = find_dead_shards(away, is_quorum_lost);
+    if splits > 0 {
+        let mut sentences = vec![format!("Split brain in {}: {gone}", format_count(splits, "shard"))];
+        sentences.extend(dead.into_iter().flat_map(|dead| [dead.loss, dead.nodes]));
+        return sentences;
+    }
+
+    let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
+    let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
+    let consequence = if is_quorum_lost {
+        ", and the quorum is lost".to_owned()
+    } else if uncovered.is_empty() {
+        String::new()
+    } else {
+        format!(", and {} of the slots are uncovered", format_percent(uncovered.share()))
+    };
+
+    match dead {
+        Some(dead) => vec![dead.loss + &consequence, dead.nodes, capitalize(gone)],
+        None if is_quorum_lost => vec![format!("Quorum lost: {gone}")],
+        None => vec![capitalize(gone) + &consequence],
+    }
+}
+
+/// The dead shards that have a node in the group. Without a quorum, no other finding reports a shard that died earlier, so all count.
+fn find_dead_shards(away: &AwayNodes<'_>, is_quorum_lost: bool) -> Option<DeadShards> {
+    let view = away.view;
+    let is_in_group = |owner: &Member| {
+        away.contains(owner) || view.followers(owner.id).any(|replica| away.contains(replica))
+    };
+    describe_dead_shards(view, view.owners().filter(|owner| is_quorum_lost || is_in_group(owner)))
 }
 
 fn describe_votes(view: &ClusterView) -> String {
