@@ -3,8 +3,8 @@
 //!
 //! Nodes that reply but form no cluster are reported by `cluster_not_formed`. A node that replies to some commands and
 //! refuses others (ACL, renamed command, no cluster mode, output buffer) is reachable: `view_incomplete` reports it and does not page. So
-//! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies,
-//! unless most do not reply at all: then the cluster is down for its clients, too.
+//! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies.
+//! None of this counts if most nodes do not reply at all: then the cluster is down for its clients, too.
 
 use super::query_errors::{has_wrong_seeds, is_locked_out, list_query_errors};
 use crate::checks::Note;
@@ -32,13 +32,13 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         return Clear;
     }
 
-    let mut seeds = context.view.failed_seeds.iter();
-    if context.view.snapshots().any(has_any_reply)
-        || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
-        || is_locked_out(context)
-        || has_wrong_seeds(context)
-        || list_query_errors(context).any(|(.., cause)| cause == ErrorCause::RepliesCutOff)
-    {
+    if context.view.snapshots().any(shows_cluster) || is_locked_out(context) || has_wrong_seeds(context) {
+        return Clear;
+    }
+
+    let partial_replies = count_partial_replies(context);
+    let silent = count_silent_nodes(context.view);
+    if partial_replies > 0 && silent * 2 <= context.view.members.len() {
         return Clear;
     }
     if let Some(reason) = context.view.find_lack_of_files() {
@@ -87,6 +87,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let cause =
         if situation == NO_SEED_REPLIES { " Host or port is wrong, or the servers are down." } else { "" };
     let silence = match known {
+        _ if partial_replies > 0 => format!("{silent} of {known} known nodes do not reply"),
         1 => "the only known node does not reply".to_owned(),
         _ => format!("none of {known} known nodes replies"),
     };
@@ -140,12 +141,34 @@ fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
         .with_servers(role::PRIMARY, targets)
 }
 
-fn has_any_reply(snapshot: &NodeSnapshot) -> bool {
+/// Whether the other checks can judge the cluster by the node table of a node, or the node reports that the cluster works.
+fn shows_cluster(snapshot: &NodeSnapshot) -> bool {
+    snapshot.cluster_nodes.is_ok() || snapshot.cluster_info.as_ref().is_ok_and(|info| info.state_ok)
+}
+
+/// Counts the nodes and seeds that reply, but not to all required commands. They prove nothing about the other nodes.
+fn count_partial_replies(context: &Context<'_>) -> usize {
+    let seeds = context.view.failed_seeds.iter();
+    let refusing =
+        seeds.filter(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)));
+    let cut_off = list_query_errors(context).filter(|(.., cause)| *cause == ErrorCause::RepliesCutOff);
+    context.view.snapshots().filter(|snapshot| has_partial_reply(snapshot)).count()
+        + refusing.count()
+        + cut_off.count()
+}
+
+fn has_partial_reply(snapshot: &NodeSnapshot) -> bool {
     let serves = snapshot.info.is_ok() && !snapshot.is_loading();
-    serves
-        || snapshot.cluster_info.is_ok()
-        || snapshot.cluster_nodes.is_ok()
-        || matches!(snapshot.query_result, Err(QueryError::Denied(_)))
+    serves || snapshot.cluster_info.is_ok() || matches!(snapshot.query_result, Err(QueryError::Denied(_)))
+}
+
+/// Counts the members that take no connection, or send nothing on it.
+fn count_silent_nodes(view: &ClusterView) -> usize {
+    let is_silent = |node: &&Member| match node.error_cause() {
+        Some(ErrorCause::RepliesCutOff) | None => false,
+        Some(cause) => node.has_connect_failure() || cause.is_missing_reply(),
+    };
+    view.members.iter().filter(is_silent).filter(|node| node.info().is_none()).count()
 }
 
 /// No seed has led to the cluster yet, and the errors show what to change in the configuration.

@@ -1,5 +1,6 @@
 //! Nodes that reject the exporter, although they serve their clients.
 
+use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::address::{Address, Target};
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
 use redis_cluster_exporter::model::errors::QueryError;
@@ -81,4 +82,19 @@ fn unreachable_cluster_names_the_connection_limit_as_its_cause() {
 fn exporter_without_a_password_gets_the_steps_for_a_first_login() {
     analyze(&locked_out(Cluster::healthy(3, 0), "NOAUTH Authentication required."))
         .assert_steps("view_incomplete", &["Create a user", "Write the password"]);
+}
+
+#[test]
+fn dead_cluster_pages_although_one_node_denies_a_command() {
+    let denied = "NOPERM User monitor has no permissions to run the 'cluster|nodes' command";
+    let denying = healthy().refuse("r3", CommandId::ClusterNodes, denied);
+    let dead =
+        ["m1", "m2", "m3", "r1", "r2"].iter().fold(denying.clone(), |cluster, name| cluster.hide(name));
+
+    let serving = analyze_second(&denying, &dead.clone().later(POLL));
+    let down = analyze_second(&denying, &dead.cluster_info("r3", "cluster_state", "fail").later(POLL));
+
+    assert!(serving.is_clear("cluster_unreachable"), "the node reports cluster_state:ok");
+    let headline = &down.finding("cluster_unreachable").headline;
+    assert_eq!(headline, "Cluster unreachable: 5 of 6 known nodes do not reply.");
 }

@@ -7,7 +7,7 @@ use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::Timeline;
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::START;
+use crate::common::simulated_cluster::{Cluster, START};
 
 /// Polls a cluster whose nodes all fail like this, after so many polls in which they have replied.
 fn poll_failing(healthy_polls: usize, error: &QueryError, cause: ErrorCause) -> CheckedPoll {
@@ -65,4 +65,20 @@ fn exporter_outside_of_the_network_of_the_nodes_needs_an_address_map() {
             "{code}"
         );
     }
+}
+
+#[test]
+fn dead_cluster_pages_although_one_node_cuts_its_replies_off() {
+    let limited = Target::Tcp(healthy().address("r3"));
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy(), 1);
+    timeline.analyzer.add_to_snapshot = Some(Box::new(move |snapshot| {
+        if snapshot.target == limited {
+            snapshot.error_cause = Some(ErrorCause::RepliesCutOff);
+        }
+    }));
+
+    let checked = timeline.poll(&on_all(healthy(), Cluster::hide), 2);
+
+    assert_eq!(checked.findings("cluster_unreachable").len(), 1);
 }
