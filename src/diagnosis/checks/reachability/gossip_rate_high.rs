@@ -120,7 +120,9 @@ fn measure_pings_to_failed_peers(context: &Context<'_>, node: Node<'_>, rate: f6
     let Some(rates) = context.history.counter_rates.get(node.index) else { return 0.0 };
     let unanswered = (rates.bus.get(BusCounter::Pings) - rates.bus.get(BusCounter::ReceivedPongs)).max(0.0);
 
-    let has_failed_peer = context.view.members.iter().any(|peer| peer.flagged_by > 0 || !peer.is_up());
+    let view = context.view;
+    let is_missed = |peer: &Member| !peer.is_up() && view.find_peer_contact(peer).missing > 0;
+    let has_failed_peer = view.members.iter().any(|peer| peer.flagged_by > 0 || is_missed(peer));
     // The rate stays high for a minute after the peer has returned.
     let has_ended = measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent)
         != Fluctuation::OngoingRate;

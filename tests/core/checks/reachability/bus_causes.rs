@@ -159,3 +159,10 @@ fn pings_to_a_failed_peer_behind_a_proxy_are_no_second_problem() {
         poll_sending(&dead_shard, &[("ping_sent", 21), ("pong_received", 1), ("module_sent", 50)]);
     assert_eq!(with_module.finding(CODE).situation, "module_messages");
 }
+
+#[test]
+fn peer_that_only_the_exporter_misses_explains_no_unanswered_pings() {
+    let checked = poll_sending(&healthy().hide("r2"), &[("ping_sent", 21), ("pong_received", 1)]);
+
+    assert_eq!(checked.finding(CODE).situation, "connections_fail");
+}
