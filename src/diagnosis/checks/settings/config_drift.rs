@@ -5,8 +5,8 @@
 //! `replica-priority`, `cluster-replica-no-failover`, `save` (replicas may save for their primaries), addresses. Neither are
 //! nodes that do not report a setting or do not have it.
 //!
-//! During a rolling upgrade, a setting that was never set changes with the default of the new version. So a difference between
-//! versions is no drift as long as all nodes of each version agree, except in settings whose default never changed.
+//! During a rolling upgrade, a setting that was never set changes with the default of the new version. Valkey 8 has raised that of
+//! `repl-backlog-size`. So a difference in this setting is no drift as long as all nodes of each version agree.
 //!
 //! Some differences have no effect on a failover, and are often made on purpose: shards of different sizes with a `maxmemory`
 //! each, shards with many writes and larger replication buffers, and files written by replicas only (`appendonly`). Such
@@ -16,9 +16,6 @@
 //! to further nodes.
 //!
 //! A replica with fewer databases than its primary has a finding of its own, because only a restart changes that setting.
-//!
-//! The settings that are compared between versions, too, are `appendonly`, `cluster-node-timeout`, `maxmemory` and
-//! `maxmemory-policy`.
 
 use std::sync::Arc;
 
@@ -68,8 +65,8 @@ const SAFETY_SETTINGS: [(&str, SettingScope); 13] = [
     ("stop-writes-on-bgsave-error", SettingScope::Cluster),
 ];
 
-/// Those whose default is the same in all versions: a difference always comes from the configuration.
-const UNCHANGED_DEFAULTS: [&str; 4] = ["appendonly", "cluster-node-timeout", "maxmemory", "maxmemory-policy"];
+/// The compared settings whose default differs between versions. Any other difference comes from the configuration.
+const CHANGED_DEFAULTS: [&str; 1] = ["repl-backlog-size"];
 
 /// Nodes by the value of a setting.
 type NodesByValue<'a> = BTreeMap<String, Vec<Node<'a>>>;
@@ -100,7 +97,7 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
     let differing = SAFETY_SETTINGS.iter().filter(|(name, scope)| {
         differs(context, name, *scope)
             && !(*name == "maxmemory" && is_sized_by_service(context))
-            && (UNCHANGED_DEFAULTS.contains(name) || !depends_on_version(context, name))
+            && !(CHANGED_DEFAULTS.contains(name) && depends_on_version(context, name))
     });
 
     let mut drifted = Vec::new();

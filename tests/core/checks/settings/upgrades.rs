@@ -55,3 +55,16 @@ fn maxmemory_differs_while_a_service_changes_the_size_of_nodes() {
     let managed = on_all(larger, |cluster, name| cluster.info(name, "os", "Amazon ElastiCache"));
     assert!(analyze(&managed).is_clear("config_drift"));
 }
+
+#[test]
+fn upgrade_does_not_excuse_a_setting_whose_default_is_the_same() {
+    let upgraded = healthy().info("r1", "valkey_version", "9.1.2");
+    let differences =
+        [("cluster-replica-validity-factor", "1"), ("min-replicas-to-write", "2"), ("repl-timeout", "5")];
+
+    for (setting, value) in differences {
+        let checked = analyze(&upgraded.clone().setting("r1", setting, value));
+
+        assert!(checked.finding("config_drift").summary.contains(setting), "{setting}");
+    }
+}
