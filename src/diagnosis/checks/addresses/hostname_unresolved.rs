@@ -1,6 +1,6 @@
 //! Clients are directed to a host name that the exporter cannot resolve, although it could follow the directions to the same
-//! node before: see `model::cluster_view::endpoints`. Otherwise it is a note, since names of pods do not resolve outside of
-//! Kubernetes.
+//! node before (see `model::cluster_view::endpoints`), or resolves another name in the same domain. Otherwise it is a note, since
+//! names of pods do not resolve outside of Kubernetes.
 
 use crate::checks::Note;
 use crate::checks::framework::remembered::followed_directions;
@@ -30,16 +30,20 @@ pub(in crate::checks) fn note_unresolved(context: &Context<'_>) -> Option<Note> 
     })
 }
 
-fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
+fn find_unresolved(context: &Context<'_>, should_resolve: bool) -> Option<Finding> {
     let resolved_names = &context.history.resolved_names;
     if resolved_names.values().all(|resolves| *resolves) {
         return None;
     }
 
+    let resolving = resolved_names.iter().filter(|(_, resolves)| **resolves);
+    let known_domains: BTreeSet<&str> = resolving.filter_map(|(name, _)| find_domain(name)).collect();
+
     let mut endpoints = context.view.named_endpoints();
     endpoints.retain(|(owner, name)| {
-        resolved_names.get(*name) == Some(&false)
-            && matches!(followed_directions(context, owner.id), Seen { .. }) == has_worked
+        let has_worked = matches!(followed_directions(context, owner.id), Seen { .. });
+        let is_domain_known = find_domain(name).is_some_and(|domain| known_domains.contains(domain));
+        resolved_names.get(*name) == Some(&false) && (has_worked || is_domain_known) == should_resolve
     });
     let (_, name) = endpoints.first()?;
 
@@ -54,4 +58,9 @@ fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
         .with_evidence("slots", slots)
         .with_map("names", endpoints);
     Some(finding)
+}
+
+/// A name without its first part: `redis.shop.svc` for `redis-0.redis.shop.svc`.
+fn find_domain(name: &str) -> Option<&str> {
+    name.split_once('.').map(|(_, domain)| domain)
 }

@@ -102,6 +102,24 @@ fn name_that_does_not_resolve_is_a_finding_only_after_directions_that_worked() {
     }
 }
 
+#[test]
+fn name_that_has_never_resolved_is_a_finding_if_the_names_next_to_it_do() {
+    for (domain, findings) in [("shop.example", 1), ("other-site.example", 0)] {
+        let names = [("m1", "a.shop.example"), ("m2", "b.shop.example"), ("m3", &format!("c.{domain}"))];
+        let mut cluster = Cluster::healthy(3, 0);
+        let mut timeline = Timeline::new();
+        for (node, name) in names {
+            cluster =
+                cluster.hostname(node, name).setting(node, "cluster-preferred-endpoint-type", "hostname");
+            timeline.analyzer.history.resolved_names.insert(name.into(), node != "m3");
+        }
+
+        let checked = timeline.poll(&cluster, 1);
+
+        assert_eq!(checked.findings("hostname_unresolved").len(), findings, "{domain}");
+    }
+}
+
 /// The label of the nodes that a name selects.
 fn select(checked: &CheckedPoll, name: &str) -> String {
     let names = NodeNames { nodes: vec![name.to_owned()], zones: Vec::new() };
