@@ -218,3 +218,14 @@ fn ghost_node_that_may_return_must_not_be_forgotten() {
     let checked = analyzer.poll(&taken(enough).later(minutes));
     assert!(!commands(&checked, "ghost_nodes").concat().contains("repair forget"));
 }
+
+#[test]
+fn primary_without_slots_is_not_misplaced_while_slots_are_uncovered() {
+    let with_spare = healthy().join("x1");
+
+    let covered = analyze(&with_spare);
+    let uncovered = analyze(&with_spare.unassign(0..=99));
+
+    assert_eq!(covered.findings("nodes_misplaced").len(), 1);
+    assert_eq!(uncovered.unknown("nodes_misplaced"), "slots are uncovered");
+}
