@@ -75,7 +75,7 @@ impl BusQueueTracker {
     ) -> BTreeMap<NodeId, BusQueue> {
         self.0.retain(|id, _| view.member(*id).is_some());
 
-        let absent = AbsentPeers::new(view);
+        let absent = AbsentPeers::new(view, previous.view.as_deref());
         let mut queues = BTreeMap::new();
         for node in view.replying_nodes() {
             let id = node.member.id;

@@ -6,25 +6,28 @@ use std::collections::BTreeSet;
 use super::MIN_QUEUE_BYTES;
 use rce_cluster::model::cluster_nodes::{NodeId, NodeRow};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::replying_node::Node;
 
-/// The nodes that most of the cluster does not reach. They are looked for only if some node has a queue.
+/// The nodes that are frozen or cut off. Those of the previous poll count, too, because a link may have been closed just before their
+/// return. They are looked for only if some node has a queue.
 pub(super) struct AbsentPeers<'a> {
     view: &'a ClusterView,
+    previous: Option<&'a ClusterView>,
     ids: OnceCell<BTreeSet<NodeId>>,
 }
 
 impl<'a> AbsentPeers<'a> {
-    pub(super) fn new(view: &'a ClusterView) -> Self {
-        Self { view, ids: OnceCell::new() }
+    pub(super) fn new(view: &'a ClusterView, previous: Option<&'a ClusterView>) -> Self {
+        Self { view, previous, ids: OnceCell::new() }
     }
 
     /// Whether the fullest buffer of a node is for a peer that is absent, or that this node flags. If that buffer is not known, any such
     /// peer with a link counts.
     pub(super) fn may_explain_queue(&self, node: Node<'_>) -> bool {
         let absent = self.ids.get_or_init(|| {
-            let members = self.view.members.iter();
-            members.filter(|member| is_absent(self.view, member)).map(|member| member.id).collect()
+            let views = self.previous.into_iter().chain([self.view]);
+            views.flat_map(list_absent_nodes).collect()
         });
         let is_flagged = |id: NodeId| node.member.row_of(id).is_some_and(NodeRow::is_flagged);
         if let Some(peer) = find_peer_of_queue(node) {
@@ -33,7 +36,7 @@ impl<'a> AbsentPeers<'a> {
 
         let flagged = node.member.last_pongs().iter().map(|(id, _)| *id).filter(|id| is_flagged(*id));
         let mut peers = absent.iter().copied().chain(flagged).filter_map(|id| self.view.member(id));
-        peers.any(|peer| self.may_have_link(node.member, peer))
+        peers.any(|peer| peer.id != node.member.id && self.may_have_link(node.member, peer))
     }
 
     /// A host that refuses connections leaves no link on which messages could wait.
@@ -42,8 +45,13 @@ impl<'a> AbsentPeers<'a> {
     }
 }
 
+fn list_absent_nodes(view: &ClusterView) -> impl Iterator<Item = NodeId> {
+    view.members.iter().filter(|member| is_absent(view, member)).map(|member| member.id)
+}
+
+/// A frozen node accepts connections and does not reply. That shows some seconds before its peers miss it.
 fn is_absent(view: &ClusterView, member: &Member) -> bool {
-    if member.is_failed {
+    if member.is_failed || member.error_cause().is_some_and(ErrorCause::is_missing_reply) {
         return true;
     }
     if member.is_up() {

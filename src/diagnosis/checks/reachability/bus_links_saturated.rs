@@ -108,7 +108,8 @@ fn find_fullest_buffer(node: Node<'_>) -> Option<FullestBuffer> {
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, queue: &BusQueue, is_full: bool) -> Finding {
     let buffer = find_fullest_buffer(node);
-    let full_buffer = if is_full { buffer } else { None };
+    // Between two closings, the buffer is full only for a moment. Naming that would change the text of the alert again and again.
+    let full_buffer = if is_full && queue.closed_links.is_none() { buffer } else { None };
     let mut signs = list_signs(context, queue, full_buffer).into_iter();
     let worst = signs.next().unwrap_or_else(|| "its send buffers keep growing".to_owned());
 

@@ -266,6 +266,18 @@ fn messages_for_a_frozen_or_cut_off_peer_are_no_second_problem() {
 }
 
 #[test]
+fn links_that_are_closed_during_short_freezes_of_a_peer_are_no_second_problem() {
+    // No peer notices a freeze. One closing shows during each freeze, and one in the poll after it.
+    let course = follow(300, |second| {
+        let closings = (second + 50) / 60 + (second + 45) / 60;
+        let cluster = with_closed_links(publishing(second), closings);
+        if second % 60 == 10 { cluster.hang("r2") } else { cluster }
+    });
+
+    assert!(course.open_at.is_empty(), "{course:?}");
+}
+
+#[test]
 fn frozen_peer_does_not_excuse_the_slow_link_to_another_peer() {
     let course = follow(60, |second| {
         let frozen = publishing(second).hang("r3").everywhere("r3", |row| row.health = FailureFlag::Fail);
