@@ -3,6 +3,7 @@
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Pfail;
 
 use super::{Zones, failed_earlier};
+use crate::checks::polls::poll_twice;
 use crate::checks::timeline::failed;
 use crate::common::scenario::{CheckedPoll, analyze};
 use crate::common::simulated_cluster::Cluster;
@@ -46,7 +47,7 @@ fn dead_shard_comes_before_the_lost_quorum() {
     for poll in [&checked, &analyze(&crashed)] {
         let finding = poll.finding("quorum_lost");
         assert_eq!(finding.headline, headline);
-        assert!(finding.details().contains("Zones b and c are down"), "{}", finding.summary);
+        assert!(finding.details().contains("4 of 6 nodes"), "{}", finding.summary);
     }
 }
 
@@ -105,10 +106,9 @@ fn dead_shard_comes_before_a_larger_shard_that_has_a_replica() {
 
 #[test]
 fn split_brain_stays_first_and_is_followed_by_the_dead_shard() {
-    let mut zones = Zones::new(6);
-    let cut = lose(zones.cut_zone(), &["m3", "r3"]);
+    let cut = lose(Zones::new(6).cut_zone(), &["m3", "r3"]);
 
-    let checked = zones.wait(&cut, 20).pop().unwrap();
+    let checked = poll_twice(&cut, &cut);
 
     let finding = &checked.findings("split_brain")[0];
     assert!(finding.headline.starts_with("Split brain in 2 shards"), "{}", finding.summary);
