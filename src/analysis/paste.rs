@@ -6,6 +6,7 @@
 //! 3. `nodes` decides which node sent each reply, and passes the replies to the parsers.
 //! 4. The checks run as for a poll. `decidable` keeps the results that such a text supports, by its `completeness`.
 //! 5. `cluster_info`, `cluster_check` and `voters` add the findings of texts that the checks cannot read.
+//! 6. `nodes_conf` finds the faults with which a server does not load its file.
 //!
 //! The text may contain passwords, so results name its lines by number and never repeat them.
 
@@ -18,6 +19,7 @@ mod decidable;
 mod items;
 mod limits;
 mod nodes;
+mod nodes_conf;
 mod other_texts;
 mod parts;
 mod reader;
@@ -34,6 +36,7 @@ use cluster_check::Report;
 use completeness::Completeness;
 use decidable::TableResults;
 use nodes::PastedNode;
+pub use nodes_conf::{ADVICE as REFUSAL_ADVICE, Refusal, is_named_nodes_conf};
 pub use other_texts::PastedError;
 pub use parts::{Lines, ReplyKind, SkipReason, Skipped};
 use rce_cluster::model::cluster_view::{ClusterView, build_pasted_view};
@@ -66,7 +69,7 @@ pub struct PastedText {
 }
 
 /// Why texts cannot be judged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasteError {
     /// No reply was recognised.
     #[error(
@@ -89,6 +92,9 @@ pub enum PasteError {
     /// Lines resemble a node table, and none is complete.
     #[error("found only damaged lines of a node table: each needs its id of 40 digits and all eight columns")]
     OnlyDamagedRows,
+    /// A `nodes.conf` is so damaged that no row of it is left.
+    #[error("found a nodes.conf without a whole line: {0}")]
+    OnlyRefusedFile(Refusal),
     /// Node tables have no node in common.
     #[error(
         "found node tables that have no node in common, wanted those of one cluster: check them one after the other"
@@ -124,7 +130,10 @@ pub struct PasteResult {
     /// The results of the checks. Those that the texts cannot decide are unknown.
     pub result: PollResult,
     /// Whether the texts decide no check, or leave open whether slots are missing or a node is about to refuse writes.
+    /// A refused file does that, too.
     pub is_inconclusive: bool,
+    /// The faults with which servers do not load a `nodes.conf` among the texts.
+    pub refusals: Vec<Refusal>,
     /// The replies that were judged.
     pub replies: Vec<JudgedReply>,
     /// What cannot be told from these replies, in sentences.
@@ -143,15 +152,22 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
     }
 
     let mut found = TextContents::default();
+    let mut refusals = Vec::new();
     for text in texts {
+        refusals.extend(nodes_conf::find_refusals(&text));
         found.read_text(text)?;
     }
+    let (refusals, foreign_fields): (Vec<_>, Vec<_>) = refusals.into_iter().partition(Refusal::is_damage);
     let TextContents { parts, reports, mut skipped, explanation, first_error, .. } = found;
 
     if parts::count_ids(&parts) > MAX_NODES {
         return Err(PasteError::TooManyNodes);
     }
     if parts.is_empty() && reports.best.is_none() {
+        if let Some(refusal) = refusals.first() {
+            return Err(PasteError::OnlyRefusedFile(refusal.clone()));
+        }
+
         let has_rows = skipped.iter().any(|skipped| skipped.reason == SkipReason::DamagedRow);
         return Err(explanation.unwrap_or(if has_rows {
             PasteError::OnlyDamagedRows
@@ -170,6 +186,11 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
 
     let nodes = nodes::assign_to_nodes(parts, &mut skipped);
     let mut judged = judge_nodes(settings, &nodes, report.as_ref(), skipped);
+    judged.is_inconclusive |= !refusals.is_empty();
+    judged.refusals = refusals;
+    if let Some(field) = foreign_fields.first() {
+        judged.limits.push(format!("The text does not show which server loads its nodes.conf. {field}"));
+    }
 
     // The errors in the output of `redis-cli --cluster check` are findings already.
     if report.is_none()
@@ -221,6 +242,7 @@ fn judge_nodes(
             .chain(report.map(Report::describe))
             .collect(),
         result,
+        refusals: Vec::new(),
         skipped,
     }
 }

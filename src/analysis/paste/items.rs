@@ -22,7 +22,7 @@ use wrapped_rows::SlotOwners;
 pub(super) const DEFAULT_PORT: u16 = 6379;
 
 /// The number of columns of a row before its slots.
-const COLUMNS: usize = 8;
+pub(super) const COLUMNS: usize = 8;
 
 /// Maximum number of words of a row: a node can own each slot, and migrate it.
 const MAX_ROW_WORDS: usize = COLUMNS + 2 * SLOT_COUNT as usize;

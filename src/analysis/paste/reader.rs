@@ -63,7 +63,7 @@ impl TextContents {
         reader.end_text();
 
         if reader.parts.is_empty() && reader.reports.count == 0 {
-            self.explanation = self.explanation.or_else(|| other_texts::explain(&content));
+            self.explanation = self.explanation.take().or_else(|| other_texts::explain(&content));
         }
         if self.first_error.is_none()
             && let Some((line, error)) = other_texts::find_error(&content)

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
-use rce_analysis::paste::{MAX_BYTES, MAX_NODES, PasteError, PasteResult, PastedText, judge_texts};
+use rce_analysis::paste::{
+    MAX_BYTES, MAX_NODES, PasteError, PasteResult, PastedText, is_named_nodes_conf, judge_texts,
+};
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::text_encoding::convert_to_utf8;
@@ -60,7 +62,7 @@ pub fn check_pastes(settings: &AnalysisSettings, paths: &[PathBuf]) -> anyhow::R
     let names = paths.iter().map(|path| describe(path)).collect::<Vec<_>>().join(", ");
     let mut paste = judge_texts(settings, files.texts).context(names)?;
     paste.limits.extend(files.remarks.iter().map(|remark| replace_control_characters(remark).into_owned()));
-    paste.is_inconclusive |= files.has_destroyed_table;
+    paste.is_inconclusive |= files.has_empty_table;
     Ok(paste)
 }
 
@@ -68,15 +70,22 @@ pub fn check_pastes(settings: &AnalysisSettings, paths: &[PathBuf]) -> anyhow::R
 #[derive(Default)]
 struct Files {
     texts: Vec<PastedText>,
-    /// Sentences about the files of a folder that are not judged.
+    /// Sentences about the files that are not judged.
     remarks: Vec<String>,
-    /// Whether a `nodes.conf` has lost its content.
-    has_destroyed_table: bool,
+    /// Whether a `nodes.conf` is empty. A server starts with it, as a new node.
+    has_empty_table: bool,
 }
 
 impl Files {
     fn add(&mut self, path: &Path, read: io::Result<Vec<u8>>) -> anyhow::Result<()> {
-        self.texts.push(PastedText { bytes: read.with_context(|| describe(path))?, name: describe(path) });
+        let bytes = read.with_context(|| describe(path))?;
+        if bytes.is_empty() && is_named_nodes_conf(path) {
+            self.has_empty_table = true;
+            self.remarks
+                .push(format!("{} is empty. Its node has lost its id and its slots.", describe(path)));
+        }
+
+        self.texts.push(PastedText { bytes, name: describe(path) });
         let size: u64 = self.texts.iter().map(|text| text.bytes.len() as u64).sum();
         ensure!(size <= MAX_BYTES, "{}: {}", describe(path), PasteError::TooLarge);
         Ok(())
@@ -87,17 +96,13 @@ impl Files {
         ensure!(files.len() <= MAX_NODES, "{}: more than {MAX_NODES} files", describe(folder));
 
         for file in files {
-            let why = match read_file(&file, MAX_BYTES).map(convert_to_utf8) {
+            let why = match read_file(&file, MAX_BYTES) {
                 _ if is_copy(&file) => "it is a copy of the file next to it",
                 Err(error) if error.kind() == ErrorKind::FileTooLarge => "it is too large",
-                Ok(bytes)
-                    if is_nodes_conf(&file)
-                        && bytes.iter().all(|byte| *byte == 0 || byte.is_ascii_whitespace()) =>
-                {
-                    self.has_destroyed_table = true;
-                    "it is empty, or has only zero bytes. Its node has lost its id and its slots, and may not start"
+                // A crash can leave zero bytes in a `nodes.conf`.
+                Ok(bytes) if !has_ending(&file, "conf") && convert_to_utf8(bytes.clone()).contains(&0) => {
+                    "it is no text"
                 }
-                Ok(bytes) if bytes.contains(&0) => "it is no text",
                 read => {
                     self.add(&file, read)?;
                     continue;
@@ -107,11 +112,6 @@ impl Files {
         }
         Ok(())
     }
-}
-
-fn is_nodes_conf(file: &Path) -> bool {
-    has_ending(file, "conf")
-        && file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"nodes"))
 }
 
 /// Whether a file is named like `nodes.conf.bak`, next to the original.

@@ -5,6 +5,7 @@ mod cluster_check;
 mod findings;
 mod forms;
 mod incomplete;
+mod nodes_conf;
 mod refusals;
 
 use redis_cluster_exporter::commands::CommandId;

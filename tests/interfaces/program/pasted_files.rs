@@ -64,7 +64,7 @@ fn data_directories_of_a_real_cluster_are_judged_by_their_nodes_conf() {
     File::create(data.join("redis.log.1")).unwrap().set_len(1 << 30).unwrap();
     fs::write(data.join("nodes.conf"), [0; 600]).unwrap();
     let (code, text) = check(dir.path(), &["--from", "."], "");
-    assert_eq!((code, text.matches("was not judged").count()), (3, 3), "{text}");
+    assert_eq!((code, text.matches("was not judged").count()), (3, 2), "{text}");
     assert!(text.contains("has only zero bytes") && text.contains("the views of 2 nodes"), "{text}");
 }
 

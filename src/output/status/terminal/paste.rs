@@ -9,7 +9,7 @@ use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::text::write_to_string;
 use crate::status::facts::verdict::{Verdict, compute_paste_verdict};
 use crate::status::facts::words::describe_skip_reason;
-use rce_analysis::paste::{JudgedReply, Lines, PasteResult, ReplyKind};
+use rce_analysis::paste::{JudgedReply, Lines, PasteResult, REFUSAL_ADVICE, ReplyKind};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::join_first;
@@ -25,6 +25,7 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
         let result = &paste.result;
         let verdict = compute_paste_verdict(paste);
         let scope = match verdict {
+            _ if !paste.refusals.is_empty() => "a server does not start with a nodes.conf in this text",
             Verdict::Ok => "no finding in pasted text",
             Verdict::Firing(Severity::P2 | Severity::P3) if paste.is_inconclusive => {
                 "judged from pasted text that cannot rule out a P1"
@@ -39,6 +40,7 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
             replace_control_characters(&describe_views(paste))
         )?;
 
+        write_list(out, "files that a server refuses", list_refusals(paste).into_iter())?;
         write_all_findings(out, result, options)?;
         for note in &result.notes {
             write_note(out, note, &result.view)?;
@@ -50,6 +52,15 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
         write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
         writeln!(out)
     })
+}
+
+/// One line for each fault, and one that says what to do.
+fn list_refusals(paste: &PasteResult) -> Vec<String> {
+    let mut list = Vec::from_iter(paste.refusals.iter().map(ToString::to_string));
+    if !list.is_empty() {
+        list.push(REFUSAL_ADVICE.to_owned());
+    }
+    list
 }
 
 fn describe_views(paste: &PasteResult) -> String {
