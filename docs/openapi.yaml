@@ -517,12 +517,12 @@ components:
             reasons_for_limits:
               type: array
               description: Why `count` is null. docs/how-it-decides.md explains the reasons, and later versions may add some.
-              items: { type: string, examples: [scripts, repeats, load_changed, not_observed] }
+              items: { type: string, examples: [scripts, repeats, load_changed, not_observed, timeouts] }
         peak:
           type: object
           required: [failed_ratio, basis]
           properties:
-            failed_ratio: { type: [number, "null"], minimum: 0, maximum: 1, description: The highest share of failing requests in a poll. }
+            failed_ratio: { type: [number, "null"], minimum: 0, maximum: 1, description: The highest share of failing requests in a poll. It lacks the requests that have timed out. }
             basis: { $ref: "#/components/schemas/Basis" }
         slots_not_served:
           type: object

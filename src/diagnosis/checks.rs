@@ -37,6 +37,7 @@ pub use framework::row::{
     AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, RequiredReplies, Symptom, UncountedHarm,
 };
 pub use framework::source::Source;
+pub use impact::find_client_delays;
 pub use memory::compute_fragmentation_limit;
 pub use reachability::compute_gossip_limit;
 pub use replication::list_lag_limits;

@@ -6,6 +6,7 @@
 mod activity;
 mod background_flush;
 mod busy_time;
+mod delays;
 mod facts;
 mod link_delays;
 mod packet_loss;
@@ -23,7 +24,9 @@ mod time_use;
 mod tracker;
 mod waits;
 
-pub use facts::{Activity, CommandTime, LinkDelay, NodeLoad, PacketLoss, SlowReplies, ThreadTime, TimeUse};
+pub use facts::{
+    Activity, CommandTime, Delays, LinkDelay, NodeLoad, PacketLoss, SlowReplies, ThreadTime, TimeUse,
+};
 pub(super) use shard_series::SeriesTracker;
 pub use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};

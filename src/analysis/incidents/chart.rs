@@ -33,8 +33,8 @@ impl Chart {
     /// Adds the share of a poll. Polls start early or late, so it also fills a point that the previous poll has left empty.
     pub(super) fn add(&mut self, at: MonotonicTime, share: Option<f64>, interval: Duration) {
         while self.find_index(at) >= MAX_POINTS {
-            self.points =
-                self.points.chunks(2).map(|pair| pair.iter().copied().fold(None, find_higher)).collect();
+            let pairs = self.points.chunks(2);
+            self.points = pairs.map(|pair| pair.iter().copied().reduce(join_shares).flatten()).collect();
             self.step *= 2;
         }
 
@@ -44,10 +44,10 @@ impl Chart {
         if index >= self.points.len() {
             let share_in_between = if follows { share } else { None };
             self.points.resize(index, share_in_between);
-            self.points.push(None);
+            self.points.push(share);
         }
 
-        self.points[index] = find_higher(self.points[index], share);
+        self.points[index] = join_shares(self.points[index], share);
         self.until = at;
     }
 
@@ -75,6 +75,13 @@ impl Chart {
     fn find_index(&self, at: MonotonicTime) -> usize {
         (at.duration_since(self.start).as_micros() / self.step.as_micros().max(1)) as usize
     }
+}
+
+/// The highest share of two times. A share of 0 in one of them proves nothing if the other is unknown.
+fn join_shares(one: Option<f32>, other: Option<f32>) -> Option<f32> {
+    let higher = find_higher(one, other)?;
+    let are_both_known = one.is_some() && other.is_some();
+    (are_both_known || higher > 0.0).then_some(higher)
 }
 
 fn find_higher(one: Option<f32>, other: Option<f32>) -> Option<f32> {

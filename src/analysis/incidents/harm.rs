@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::request_sum::RequestSum;
-use rce_cluster::model::client_failures::{ClientFailures, Limited};
+use rce_cluster::model::client_failures::{ClientFailures, Limited, Timeouts};
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::MAX_POLL_INTERVALS;
 use rce_trackers::requests::{compute_deviation, has_changed};
@@ -64,6 +64,9 @@ pub struct Harm {
     /// The seconds in which some slots were not served, and the highest share of such slots.
     pub unserved_seconds: f64,
     pub unserved_share: f64,
+    /// Whether requests were held up, so that more may have failed than the figures show.
+    #[serde(default)]
+    pub(super) may_have_timeouts: bool,
     /// Whether some time of the incident has no samples.
     pub(super) has_gaps: bool,
     /// Whether later polls must show what the last ones mean.
@@ -124,6 +127,12 @@ impl Harm {
     pub(super) fn last_share(&self) -> f64 {
         let last = self.last.map(|(_, failures)| failures).unwrap_or_default();
         last.share_of_requests().unwrap_or_else(|| last.share_of_slots())
+    }
+
+    /// Adds whether requests may have timed out in a poll.
+    pub(super) fn add_timeouts(&mut self, timeouts: Timeouts) {
+        self.may_have_timeouts |= timeouts.are_possible;
+        self.requests.has_unlimited_timeouts |= timeouts.are_unlimited;
     }
 
     /// Continues at a poll whose failures do not belong to the incident.
@@ -300,6 +309,7 @@ impl Harm {
     fn add_counts(&mut self, now: &ClientFailures) {
         self.requests.add_failed(&now.failed);
         self.requests.is_incomplete |= now.is_uncounted;
+        self.add_timeouts(now.timeouts);
         if now.is_harmful() {
             self.requests.keep_widening();
             self.requests.has_scripts |= now.has_scripts;

@@ -13,7 +13,6 @@ use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::total_outage::TotalOutage;
 use super::{PollFacts, UrgentFinding};
-use rce_cluster::model::client_failures::ClientFailures;
 use rce_cluster::model::cluster_view::has_kept_running;
 use rce_cluster::model::finding::{Change, Severity};
 use rce_cluster::model::time::MonotonicTime;
@@ -268,6 +267,10 @@ impl Incident {
 
         if let Some(failures) = &poll.failures {
             self.harm.compare_load(now, failures);
+            // Nothing shows to which incident a timeout belongs, so none that is open may deny it.
+            if self.ended_at.is_none() {
+                self.harm.add_timeouts(failures.timeouts);
+            }
         }
         self.harm.is_undecided =
             is_current && now.duration_since(self.chart.until) > poll.interval * MAX_POLL_INTERVALS;
@@ -278,12 +281,12 @@ impl Incident {
         let before = self.chart.until;
         let is_after_quiet_time =
             sample.follows_quiet_time && sample.at.duration_since(before) > interval * MAX_POLL_INTERVALS;
-        let own = sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
+        let own = sample.failures.map(|all| if sample.is_taken { all.without_failures() } else { all });
 
         let share = match own {
             _ if !is_own || is_after_quiet_time => {
                 self.harm.skip_to(sample.at);
-                own.map(|_| 0.0)
+                own.and_then(|all| all.without_failures().share_of_requests())
             }
             Some(failures) => {
                 self.harm.add(sample.at, failures, interval);

@@ -41,6 +41,9 @@ pub struct RequestSum {
     pub(super) assumed: f64,
     /// Whether further requests may have failed.
     pub(super) is_incomplete: bool,
+    /// Whether any number of further requests may have timed out.
+    #[serde(default)]
+    pub(super) has_unlimited_timeouts: bool,
     /// Whether the limits are wide because servers count the commands inside scripts and transactions.
     #[serde(default)]
     pub(crate) has_scripts: bool,
@@ -61,7 +64,7 @@ impl RequestSum {
 
     /// The upper limit; `None` if there is none.
     pub fn most(&self) -> Option<f64> {
-        (!self.is_incomplete).then_some(self.most)
+        (!self.is_incomplete && !self.has_unlimited_timeouts).then_some(self.most)
     }
 
     /// Whether requests have probably failed.

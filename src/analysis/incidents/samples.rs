@@ -44,7 +44,7 @@ impl Sample {
         let age = later.at.duration_since(self.at);
         match (&mut self.failures, &later.failures) {
             (Some(own), Some(later)) if own.was_working(later) => {
-                self.failures = Some(ClientFailures::default());
+                self.failures = Some(own.without_failures());
             }
             (Some(own), Some(later)) if own.was_blocked(later) && age <= max_silence => {
                 own.confirm_silence();
@@ -56,7 +56,7 @@ impl Sample {
             // It stays unknown whether a silent owner served its clients.
             _ => {
                 self.failures =
-                    self.failures.filter(|own| own.silent.slots == 0).map(|_| ClientFailures::default());
+                    self.failures.filter(|own| own.silent.slots == 0).map(ClientFailures::without_failures);
             }
         }
     }

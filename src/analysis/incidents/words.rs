@@ -15,6 +15,8 @@ const SHORTER_HARM: f64 = 0.75;
 /// Factor between two limits beyond which they stand only among the figures of a record.
 const MAX_FACTOR: f64 = 4.0;
 
+const UNSEEN_TIMEOUTS: &str = "The servers do not show whether requests have timed out.";
+
 impl Incident {
     /// Its time: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
     pub fn describe_time(&self, clock: WallClock) -> String {
@@ -56,16 +58,19 @@ impl Incident {
 
         let requests = if let Some(peak) = self.harm.peak {
             let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
-            format!("At worst {} commands failed{total}.", describe_share(peak.share))
+            let more = if self.may_lack_timeouts() { " More may have timed out." } else { "" };
+            format!("At worst {} commands failed{total}.{more}", describe_share(peak.share))
         } else if self.harm.affected.is_none() && self.harm.unserved_seconds >= 1.0 {
             format!(
-                "Short gaps in service took {} in total. The servers do not show whether requests have timed out.",
+                "Short gaps in service took {} in total. {UNSEEN_TIMEOUTS}",
                 format_exact_duration(self.harm.unserved_seconds)
             )
         } else if self.find_basis_of_time() == Basis::Unknown {
             "It is not known whether clients were affected.".to_owned()
         } else if self.harm.affected.is_some() {
             self.describe_unserved_slots()
+        } else if self.harm.may_have_timeouts {
+            format!("Replies were delayed. {UNSEEN_TIMEOUTS}")
         } else {
             "No failed requests were seen.".to_owned()
         };
@@ -73,10 +78,20 @@ impl Incident {
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
     }
 
+    /// Whether requests may have timed out that the peak lacks. An estimated peak includes those that hung in a stall.
+    pub fn may_lack_timeouts(&self) -> bool {
+        let Some(peak) = self.harm.peak else { return self.harm.may_have_timeouts };
+        if peak.share >= 1.0 {
+            return false;
+        }
+        self.harm.requests.has_unlimited_timeouts || (self.harm.may_have_timeouts && !peak.is_estimated)
+    }
+
     /// The sentences about harm without a known share of requests.
     fn describe_unserved_slots(&self) -> String {
         let harm = &self.harm;
         let clients = match harm.requests.most() {
+            None if !harm.requests.is_any_likely() => UNSEEN_TIMEOUTS,
             None => return "Clients were affected, but the servers do not show how much.".to_owned(),
             Some(1.0..) => "Applications sent no requests just before that, but may have begun meanwhile.",
             Some(_) => "No application was sending requests.",
@@ -139,6 +154,11 @@ impl Incident {
                 "The load after the fault differs from the load before it.",
             ),
             (is_unobserved, "not_observed", "Requests may have failed while the exporter saw nothing."),
+            (
+                sum.has_unlimited_timeouts,
+                "timeouts",
+                "Replies were delayed, and no server counts the requests that time out.",
+            ),
         ];
 
         let reasons = all.into_iter().filter(|(applies, ..)| *applies && sum.count().is_none());
@@ -171,8 +191,23 @@ impl Incident {
         }
     }
 
+    /// How the time was found for which clients were affected. It lacks the times in which requests only timed out.
+    pub fn find_basis_of_clients(&self) -> Basis {
+        if !self.may_lack_timeouts() {
+            return self.find_basis_of_time();
+        }
+        if self.harm.find_affected_clients().is_some() { Basis::Estimated } else { Basis::Unknown }
+    }
+
     pub fn find_basis_of_requests(&self) -> Basis {
-        if self.find_basis_of_time() == Basis::Unknown { Basis::Unknown } else { self.harm.requests.basis() }
+        if self.find_basis_of_clients() == Basis::Unknown {
+            return Basis::Unknown;
+        }
+
+        match self.harm.requests.basis() {
+            Basis::Measured if self.harm.may_have_timeouts => Basis::Estimated,
+            basis => basis,
+        }
     }
 
     /// The number of failed requests; `None` unless it is known to within a fifth.
@@ -187,9 +222,10 @@ impl Incident {
     pub fn find_peak(&self) -> (Option<f64>, Basis) {
         match self.harm.peak {
             Some(peak) => {
-                (Some(peak.share), if peak.is_estimated { Basis::Estimated } else { Basis::Measured })
+                let is_estimated = peak.is_estimated || self.may_lack_timeouts();
+                (Some(peak.share), if is_estimated { Basis::Estimated } else { Basis::Measured })
             }
-            None if self.find_basis_of_time() == Basis::Unknown
+            None if self.find_basis_of_clients() == Basis::Unknown
                 || self.harm.find_affected_clients().is_some() =>
             {
                 (None, Basis::Unknown)
@@ -243,7 +279,7 @@ impl Incident {
     /// A sentence about the time for which clients were affected, for a notification.
     pub(super) fn describe_affected_time(&self) -> String {
         let harm = &self.harm;
-        let basis = self.find_basis_of_time();
+        let basis = self.find_basis_of_clients();
         let is_partial = basis != Basis::Measured || !harm.has_ended();
         let time = format!(
             "{}{}",
@@ -257,6 +293,7 @@ impl Incident {
                 "The record shows for how long the service was affected.".to_owned()
             }
             (Some(_), _) => format!("Clients were affected for {time}."),
+            (None, Some(_)) if basis == Basis::Unknown => format!("Slots had no service for {time}."),
             (None, Some(_)) => format!("Slots had no service for {time}, and no failed requests were seen."),
             (None, None) if basis == Basis::Unknown => {
                 "It is not known whether clients were affected.".to_owned()

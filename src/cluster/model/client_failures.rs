@@ -120,6 +120,14 @@ impl FailedRequests {
     }
 }
 
+/// Whether requests may have timed out, which no server counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeouts {
+    pub are_possible: bool,
+    /// Whether their number has no upper limit. It has one if only stalls hold up requests, because those have a length.
+    pub are_unlimited: bool,
+}
+
 /// The failures in a whole cluster, in one poll.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClientFailures {
@@ -133,6 +141,8 @@ pub struct ClientFailures {
     pub is_total: bool,
     /// Whether requests fail whose number nothing shows, such as those of clients that cannot connect.
     pub is_uncounted: bool,
+    #[serde(default)]
+    pub timeouts: Timeouts,
     /// Whether more than chance or a late reply explains the failures.
     pub is_confirmed: bool,
     /// The commands per second of all nodes before the fault, or now if there is none.
@@ -159,6 +169,11 @@ pub struct ClientFailures {
 }
 
 impl ClientFailures {
+    /// The same poll without its failures. Nothing rules out its timeouts, so they stay.
+    pub fn without_failures(self) -> Self {
+        Self { timeouts: self.timeouts, ..Self::default() }
+    }
+
     /// Whether slots or clients are without service at the moment of the poll, and not only before it.
     pub fn is_ongoing(&self) -> bool {
         self.down.slots > 0 || self.is_uncounted
@@ -203,11 +218,11 @@ impl ClientFailures {
         (f64::from(self.down.slots.max(self.brief.slots)) / f64::from(SLOT_COUNT)).min(1.0)
     }
 
-    /// The share of all requests that fail; `None` if requests fail and none of them is counted.
+    /// The share of all requests that fail; `None` if requests fail or may time out, and none of them is counted.
     pub fn share_of_requests(&self) -> Option<f64> {
         let failing = self.down.rate + self.failed.rate;
         if failing <= 0.0 && !self.is_uncounted {
-            Some(0.0)
+            (!self.timeouts.are_possible).then_some(0.0)
         } else if self.is_total {
             Some(1.0)
         } else {

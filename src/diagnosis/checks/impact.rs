@@ -4,12 +4,14 @@
 
 mod claimants;
 mod dead_shards;
+mod client_delays;
 mod failing_slots;
 mod refusing_primaries;
 mod served_clients;
 
 pub(super) use claimants::{Claimants, is_on_losing_side};
 pub(super) use dead_shards::{DeadShards, describe_dead_shards};
+pub use client_delays::find_client_delays;
 pub(super) use failing_slots::{
     confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
     slots_failing_with,

@@ -92,7 +92,8 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "impact_commands_ratio",
         "Share of the requests of applications that a fault affects now, by effect. It adds the measured \
-         errors and the requests that the affected slots got before the fault; absent if it is not known",
+         errors and the requests that the affected slots got before the fault; absent if it is not known. During stalls, \
+         slow replies and packet loss it lacks the timeouts, and is absent in the place of 0",
         ClusterBy(&["effect"], |result, emit| {
             for impact in result.impact.iter().flatten() {
                 if let Some(ratio) = impact.commands_ratio() {

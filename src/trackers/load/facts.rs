@@ -211,6 +211,24 @@ pub struct LinkDelay {
     pub calm_bytes: Option<f64>,
 }
 
+/// What holds up requests, so that they may time out although no server counts an error.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Delays {
+    /// Whether this poll has found a stall.
+    pub has_new_stall: bool,
+    /// Whether there was a stall within the last minute.
+    pub has_recent_stall: bool,
+    /// Whether replies are slow, or the network keeps losing or delaying packets. Unlike a stall, that has no measured length.
+    pub is_lasting: bool,
+}
+
+impl Delays {
+    /// Whether requests may time out at present.
+    pub fn may_cause_timeouts(self) -> bool {
+        self.has_recent_stall || self.is_lasting
+    }
+}
+
 /// The load of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLoad {
@@ -224,6 +242,8 @@ pub struct NodeLoad {
     pub slow_replies: Option<SlowReplies>,
     /// `None` unless the path to the node loses many packets.
     pub packet_loss: Option<PacketLoss>,
+    /// It is also known in a poll without a reply.
+    pub delays: Delays,
     /// The delays of the last five minutes, oldest first.
     pub link_delays: Arc<[LinkDelay]>,
     /// Seconds of its fastest recent reply.

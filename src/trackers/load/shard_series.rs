@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::facts::NodeLoad;
-use crate::requests::NodeRequests;
+use crate::requests::{NodeRequests, serves_clients};
 use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
@@ -94,7 +94,7 @@ impl SeriesTracker {
 
         for ((member, requests), load) in view.members.iter().zip(requests).zip(loads) {
             let Some(column) = columns.get(&member.shard) else { continue };
-            sums[column.index].add_requests(member, requests);
+            sums[column.index].add_requests(member, requests, load);
             if member.owns_slots() {
                 sums[column.index].add_owner(member, load.busy.map(|busy| busy.share));
             }
@@ -131,7 +131,7 @@ struct ShardSum {
 }
 
 impl ShardSum {
-    fn add_requests(&mut self, member: &Member, requests: &NodeRequests) {
+    fn add_requests(&mut self, member: &Member, requests: &NodeRequests, load: &NodeLoad) {
         let Some((rates, total)) = requests.recent.as_ref().zip(requests.load()) else {
             self.lacks_requests |= member.owns_slots();
             return;
@@ -140,6 +140,7 @@ impl ShardSum {
         self.requests += total + refused_logins;
         self.failed += rates.failed() + refused_logins;
         self.lacks_failures |= requests.is_impaired || rates.unattributed_errors > 0.0;
+        self.lacks_failures |= load.delays.may_cause_timeouts() && serves_clients(member, requests);
     }
 
     fn add_owner(&mut self, owner: &Member, busy_ratio: Option<f64>) {

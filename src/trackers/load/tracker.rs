@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::busy_time::{BusyReading, CommandReading};
+use super::delays::DelayTracker;
 use super::facts::{NodeLoad, TimeUse};
 use super::link_delays::LinkDelays;
 use super::packet_loss::LossTracker;
@@ -54,6 +55,7 @@ struct ProcessLoad {
     waits: Waits,
     link: LinkDelays,
     loss: LossTracker,
+    delays: DelayTracker,
     syncs: SyncTimes,
     /// The last time use without a stall in it.
     calm_use: Option<Arc<TimeUse>>,
@@ -138,10 +140,15 @@ impl LoadTracker {
                 self.stalls.add_slow_log(view, member, &mut process.load, limits);
             }
 
+            process.load.delays = process.delays.add_query(snapshot, &process.load, limits);
             loads.push(if member.info().is_some() {
                 process.load.clone()
             } else {
-                NodeLoad { packet_loss: process.load.packet_loss, ..NodeLoad::default() }
+                NodeLoad {
+                    packet_loss: process.load.packet_loss,
+                    delays: process.load.delays,
+                    ..NodeLoad::default()
+                }
             });
             process.load.needs_slow_log = false;
             process.load.new_stalls.clear();

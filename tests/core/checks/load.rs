@@ -11,6 +11,7 @@ mod slow_commands;
 mod slow_nodes;
 mod stalls;
 mod usual_times;
+mod timeouts;
 pub(super) mod workload;
 
 use crate::common::scenario::CheckedPoll;

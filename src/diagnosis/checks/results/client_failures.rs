@@ -8,9 +8,9 @@ use super::node_service::{NodeService, ServingNode, is_any_stuck, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::connections::find_refusal;
 use crate::checks::framework::remembered::last_owners;
-use crate::checks::impact::{confirmed_uncovered_slots, find_rate_before_fault};
+use crate::checks::impact::{confirmed_uncovered_slots, find_client_delays, find_rate_before_fault};
 use crate::checks::prelude::*;
-use rce_cluster::model::client_failures::{ClientFailures, Limited, Shards};
+use rce_cluster::model::client_failures::{ClientFailures, Limited, Shards, Timeouts};
 use rce_cluster::model::gap_reason::GapReason;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_trackers::requests::RateBeforeFault;
@@ -42,6 +42,12 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     }
     add_past_gaps(context, &mut all, &owners);
     add_stalls(context, &mut all, &owners);
+
+    let delays = find_client_delays(context.view, context.history);
+    all.timeouts = Timeouts {
+        are_possible: delays.has_new_stall || delays.is_lasting,
+        are_unlimited: delays.is_lasting,
+    };
 
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
     let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;

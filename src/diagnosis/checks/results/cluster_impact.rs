@@ -4,11 +4,13 @@
 //! cannot log in or cannot connect counts with the requests that are missing. The share is unknown if as many requests arrive as
 //! usual in that state, or if they have stopped for no visible reason, unless such shards usually get at most a tenth of all
 //! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
+//!
+//! While requests may time out, a share above 0 is a lower limit, and a share of 0 is unknown.
 
 use super::coverage::find_uncovered_slots;
 use super::node_service::{NodeService, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
-use crate::checks::impact::{find_rate_before_fault, measure_impact};
+use crate::checks::impact::{find_client_delays, find_rate_before_fault, measure_impact};
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_duplicated_slots;
 use rce_cluster::model::impact::{Effect, Impact};
@@ -92,7 +94,11 @@ fn impact_with_failed_requests(
         commands.per_second += failed;
     }
     let is_close = !failing.is_empty() || divide(unknown, wanted) <= MAX_UNKNOWN_SHARE;
-    impact.commands = impact.commands.filter(|commands| is_known || (is_close && commands.ratio > 0.0));
+    let is_exact = is_known && !find_client_delays(context.view, context.history).may_cause_timeouts();
+    let is_lower_limit = is_close && impact.commands.is_some_and(|commands| commands.ratio > 0.0);
+    if !is_exact && !is_lower_limit {
+        impact.commands = None;
+    }
     impact
 }
 
@@ -106,22 +112,19 @@ fn measure_failed_requests(
     owner.member.info()?;
     let requests = owner.requests;
     let loses_requests = requests.loses_requests || find_wrong_address(context, owner.member).is_some();
-    let is_impaired = requests.is_impaired || loses_requests;
-    let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
+    let Some(rates) = &requests.recent else { return (!loses_requests).then_some(0.0) };
 
     let counted = requests.measure_counted_failures(rates);
     let before = find_rate_before_fault(context, requests).map(|before| before.likely);
     let before = before.filter(|before| rates.successful < before * context.limits.fallen_requests_ratio);
     // An application that cannot log in on one node may not get to the others.
     let is_locked_out = requests.is_locked_out() || (is_any_locked_out && before.is_some());
-    if !is_impaired && !is_locked_out {
+    if !loses_requests && !is_locked_out {
         // Requests that have stopped may fail before they reach the server.
         return (requests.stop.is_none() || counted > 0.0).then_some(counted);
     }
 
-    if let Some(before) = before
-        && (loses_requests || is_locked_out)
-    {
+    if let Some(before) = before {
         return Some(counted.max(before - rates.successful));
     }
     if requests.is_locked_out() {

@@ -7,9 +7,6 @@ use crate::checks::prelude::*;
 use rce_cluster::model::impact::{Effect, Impact};
 use rce_trackers::load::NodeLoad;
 
-/// Seconds for which a stall counts, so that one scrape a minute shows it.
-const RECENT_STALL_SECONDS: f64 = 60.0;
-
 /// Returns the harm next to the `impact` on the whole cluster. `loads` is by index of the member.
 pub fn find_uncounted_harm(
     results: &[CheckResult],
@@ -37,11 +34,5 @@ fn is_any_firing(results: &[CheckResult], harm: UncountedHarm) -> bool {
 }
 
 fn has_stalled_owner(view: &ClusterView, loads: &[NodeLoad]) -> bool {
-    for (member, load) in zip(&view.members, loads) {
-        let Some(stall) = load.stalls.last() else { continue };
-        if member.owns_slots() && view.polled_at.seconds_since(stall.before) <= RECENT_STALL_SECONDS {
-            return true;
-        }
-    }
-    false
+    zip(&view.members, loads).any(|(member, load)| member.owns_slots() && load.delays.has_recent_stall)
 }

@@ -39,7 +39,7 @@ fn list_first_screen() -> Vec<Panel> {
         tile("Commands failing", FAILING)
             .about(
                 "Share of the requests of applications that fail now. It is unknown where requests may \
-                 fail before they reach a server. For slots without service it is estimated from the \
+                 fail before they reach a server, or time out. For slots without service it is estimated from the \
                  rates before the fault, or is their share of all slots. A split brain adds the share of \
                  the slots that have two primaries. *Delayed*: none is known to fail, but a node is slow, \
                  or a primary has stalled in the last minute. *At risk*: none is known to fail, but a \

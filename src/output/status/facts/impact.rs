@@ -2,7 +2,8 @@
 
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::Finding;
-use rce_cluster::model::impact::Impact;
+use rce_cluster::model::impact::{Effect, Impact};
+use rce_diagnosis::checks::find_client_delays;
 
 /// The effects on clients that are present now; `None` if it is not known whether there are any.
 pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
@@ -18,8 +19,18 @@ pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Ite
 
 /// Returns what clients notice now, in one line; `None` if nothing is known to affect them.
 pub(in crate::status) fn format_impact(result: &PollResult) -> Option<String> {
-    let sentences: Vec<String> = current_impacts(result)?.map(Impact::to_string).collect();
+    let sentences: Vec<String> = current_impacts(result)?.map(|it| describe_impact(result, it)).collect();
     (!sentences.is_empty()).then(|| sentences.join("; "))
+}
+
+/// The sentence of an impact on the whole cluster. While requests may time out, it says that the share is a lower limit.
+fn describe_impact(result: &PollResult, impact: &Impact) -> String {
+    let is_partial =
+        impact.effect == Effect::CommandsFail && impact.commands_ratio().is_some_and(|it| it < 1.0);
+    if is_partial && find_client_delays(&result.view, &result.history).may_cause_timeouts() {
+        return format!("{impact}, and more may time out");
+    }
+    impact.to_string()
 }
 
 /// The impact of a finding, unless it is that on the whole cluster, which is shown above all findings.

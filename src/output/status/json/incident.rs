@@ -15,8 +15,10 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     let time = |at| to_seconds(at, now);
 
     let time_basis = incident.find_basis_of_time();
+    let clients_basis = incident.find_basis_of_clients();
     let requests_basis = incident.find_basis_of_requests();
     let is_time_known = time_basis != Basis::Unknown;
+    let are_clients_known = clients_basis != Basis::Unknown;
 
     let (peak, peak_basis) = incident.find_peak();
     let (lost_keys, keys_basis) = incident.find_lost_keys();
@@ -24,7 +26,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     let (least_estimate, most_estimate) = harm.requests.limit_estimate();
     // Without the duration of the failures, their number has no upper limit.
     let round_upper_limit =
-        |most: Option<f64>| if is_time_known { most.map(|most| most.round() as u64) } else { None };
+        |most: Option<f64>| if are_clients_known { most.map(|most| most.round() as u64) } else { None };
 
     let periods = |all: &[Period]| {
         Json::from_iter(all.iter().map(|it| json!({ "from": time(it.from), "until": time(it.until) })))
@@ -51,8 +53,8 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
         "clients_affected": {
             "from": affected.map(|period| time(period.from)),
             "until": affected.map(|period| time(period.until)),
-            "seconds": is_time_known.then(|| affected.map_or(0.0, |_| harm.affected_seconds.round())),
-            "basis": time_basis.as_str(),
+            "seconds": are_clients_known.then(|| affected.map_or(0.0, |_| harm.affected_seconds.round())),
+            "basis": clients_basis.as_str(),
         },
         "failed_requests": {
             "count": incident.count_failed_requests(),

@@ -17,6 +17,8 @@ use crate::common::simulated_cluster::Cluster;
 pub(in crate::checks) enum Work {
     /// So many calls of a command take this share of the time.
     Calls(&'static str, f64, f64),
+    /// So many calls of a command are refused with this error.
+    Refused(&'static str, &'static str, f64),
     /// The thread runs for this share of the time.
     Cpu(f64),
     /// It is also busy for this share without running.
@@ -109,6 +111,14 @@ impl Workload {
                 add(&format!("cmdstat_{command}"), "calls=", calls);
                 add(&format!("cmdstat_{command}"), "usec=", share * 1e6);
                 add("total_commands_processed", "", calls);
+            }
+            Work::Refused(command, code, calls) => {
+                add(&format!("cmdstat_{command}"), "calls=", 0.0);
+                add(&format!("cmdstat_{command}"), "usec=", 0.0);
+                add(&format!("cmdstat_{command}"), "rejected_calls=", calls);
+                add(&format!("cmdstat_{command}"), "failed_calls=", 0.0);
+                add(&format!("errorstat_{code}"), "count=", calls);
+                add("total_error_replies", "", calls);
             }
             Work::Cpu(share) => {
                 add("used_cpu_user_main_thread", "", share);

@@ -61,7 +61,7 @@ pub(super) fn describe_omitted(timeline: &Timeline) -> Option<String> {
 
 fn describe_affected(incident: &Incident, clock: WallClock) -> String {
     let harm = &incident.harm;
-    let basis = incident.find_basis_of_time();
+    let basis = incident.find_basis_of_clients();
     let Some(period) = harm.find_affected_clients() else {
         let text = if harm.affected.is_some() {
             "None, because no application was sending requests"
@@ -78,6 +78,9 @@ fn describe_affected(incident: &Incident, clock: WallClock) -> String {
 
 fn describe_peak(incident: &Incident) -> String {
     match incident.find_peak() {
+        (Some(share), _) if incident.may_lack_timeouts() => {
+            format!("At least {} of the requests. More may have timed out.", format_percent(share))
+        }
         (Some(share), basis) => format!("{} of the requests ({}).", format_percent(share), basis.as_str()),
         (None, _) => UNKNOWN.to_owned(),
     }

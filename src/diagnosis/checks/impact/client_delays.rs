@@ -1,0 +1,21 @@
+//! Joins the delays of all nodes that have clients.
+
+use itertools::izip;
+
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_trackers::HistorySummary;
+use rce_trackers::load::Delays;
+use rce_trackers::requests::serves_clients;
+
+/// What holds up the requests of clients anywhere in the cluster. A replica without readers delays nobody.
+pub fn find_client_delays(view: &ClusterView, history: &HistorySummary) -> Delays {
+    let mut all = Delays::default();
+    for (member, load, requests) in izip!(&view.members, &history.loads, &history.requests) {
+        if serves_clients(member, requests) {
+            all.has_new_stall |= load.delays.has_new_stall;
+            all.has_recent_stall |= load.delays.has_recent_stall;
+            all.is_lasting |= load.delays.is_lasting;
+        }
+    }
+    all
+}

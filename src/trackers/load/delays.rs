@@ -1,0 +1,57 @@
+//! Decides whether the requests to a node may time out.
+//!
+//! No server counts a request for which its client has stopped waiting, and the exporter does not know the timeouts of clients. So
+//! while requests are held up, a count of errors is only a lower limit. Everything that states a share of failing requests reads
+//! [`Delays`].
+
+use std::collections::VecDeque;
+
+use super::facts::{Delays, NodeLoad};
+use super::stalls::find_shortest_stall;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::pings::Scope;
+use rce_cluster::model::time::MonotonicTime;
+
+/// Seconds for which a delay counts, so that one scrape a minute shows it.
+const RECENT_SECONDS: f64 = 60.0;
+
+/// Number of recent requests of the exporter that the network must have held up. Healthy networks lose single packets, too.
+const MIN_HELD_UP: usize = 3;
+
+/// The last requests of the exporter to one node that were held up without a stall.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DelayTracker {
+    /// The times of their polls, oldest first.
+    held_up: VecDeque<MonotonicTime>,
+}
+
+impl DelayTracker {
+    /// Adds a query and the PINGs before it. The `load` must have the stalls and the slow replies of that query.
+    pub(super) fn add_query(&mut self, snapshot: &NodeSnapshot, load: &NodeLoad, limits: &Limits) -> Delays {
+        let now = snapshot.queried_at;
+        let is_recent = |at: MonotonicTime| now.seconds_since(at) <= RECENT_SECONDS;
+
+        let unexplained_waits =
+            count_long_waits(snapshot, load, limits).saturating_sub(load.new_stalls.len());
+        let held_up = unexplained_waits.saturating_add(snapshot.pings.lost as usize);
+        self.held_up.extend(std::iter::repeat_n(now, held_up.min(MIN_HELD_UP)));
+        self.held_up.drain(..self.held_up.len().saturating_sub(MIN_HELD_UP));
+        self.held_up.retain(|at| is_recent(*at));
+
+        Delays {
+            has_new_stall: load.new_stalls.iter().any(|stall| is_recent(stall.before)),
+            has_recent_stall: load.stalls.last().is_some_and(|stall| is_recent(stall.before)),
+            is_lasting: self.held_up.len() >= MIN_HELD_UP || load.slow_replies.is_some(),
+        }
+    }
+}
+
+/// Counts the waits that were as long as a stall, beyond the usual time of a reply. Those for a lost packet are left out.
+fn count_long_waits(snapshot: &NodeSnapshot, load: &NodeLoad, limits: &Limits) -> usize {
+    let Some(usual) = load.usual_response else { return 0 };
+    let shortest = usual + find_shortest_stall(limits);
+
+    let waits = snapshot.pings.waits.iter();
+    waits.filter(|wait| wait.scope != Scope::OneConnection && wait.seconds() >= shortest).count()
+}
