@@ -8,7 +8,7 @@ mod pasted;
 mod row;
 mod words;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -151,6 +151,8 @@ struct Checker {
     is_pasted: bool,
     /// The rows by node id, each with the number of its line.
     rows: BTreeMap<String, (usize, Row)>,
+    /// The primaries that a replica has named before their own line. No server notices if such a line is repeated.
+    named_early: BTreeSet<String>,
     has_own_row: bool,
     refusals: Vec<Refusal>,
 }
@@ -191,7 +193,16 @@ impl Checker {
         }
         self.has_own_row |= row.own_flags > 0;
 
-        if let Some((earlier, _)) = self.rows.insert(first.clone(), (number, row)) {
+        if let Some(primary) = &row.primary
+            && !self.rows.contains_key(primary)
+        {
+            self.named_early.insert(primary.clone());
+        }
+
+        let replaced = self.rows.insert(first.clone(), (number, row));
+        if let Some((earlier, _)) = replaced
+            && !self.named_early.contains(first)
+        {
             faults.push(Fault::RepeatedNode { earlier });
         }
         faults

@@ -88,6 +88,7 @@ fn report_names_the_servers_if_only_some_refuse_the_file() {
         (change("shard-id=1", "shard-id=9"), 2, "Valkey 8.1.1 does not start with it. Redis 6.2.6,"),
         (change("myself,master", "myself"), 3, "Redis 7.2.11, Redis 8.0.6 and Redis 8.6.3 do not start"),
         (format!("{first_row}\n{}", new_file()), 2, "Valkey 9.1.2 does not start with it."),
+        (change("tls-port=0", "nodename=a\\b"), 1, "Redis 8.6.3 and Valkey 9.1.2 do not start"),
         (change(" master", " primary"), 1, "Valkey 8.1.1 and Valkey 9.1.2 accept"),
     ];
 
@@ -146,6 +147,15 @@ fn file_that_servers_write_or_accept_is_ok() {
     for file in files {
         assert_accepted(judge_as("nodes.conf", &file).assert_outline("ok"));
     }
+}
+
+#[test]
+fn repeated_primary_is_accepted_if_its_replica_comes_first() {
+    let last_primary = new_file().lines().nth(5).unwrap().to_owned();
+
+    let report = judge_as("nodes.conf", &format!("{}{last_primary}\n", new_file()));
+
+    assert_accepted(&report);
 }
 
 #[test]

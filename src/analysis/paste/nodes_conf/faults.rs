@@ -29,6 +29,7 @@ impl Servers {
     const SINCE_7_2: Self = Self([false, false, true, true, true, true, true]);
     pub(super) const SINCE_7_2_BUT_VALKEY_9: Self = Self([false, false, true, true, true, true, false]);
     pub(super) const REDIS_SINCE_7_2: Self = Self([false, false, true, true, true, false, false]);
+    const REDIS_8_6_AND_VALKEY_9: Self = Self([false, false, false, false, true, false, true]);
     const VALKEY_8: Self = Self([false, false, false, false, false, true, false]);
     const VALKEY_9: Self = Self([false, false, false, false, false, false, true]);
 
@@ -82,6 +83,7 @@ pub(super) enum Fault {
     AddressWithoutPort,
     UnknownField,
     InvalidField,
+    CharacterInField,
     /// A valid field behind the address, which these servers do not know.
     FieldOfValkey(Servers),
     UnknownFlag(Servers),
@@ -113,6 +115,7 @@ impl Fault {
             | Self::SlotNumber => Servers::ALL,
             Self::ByteOrderMark | Self::NodeId | Self::PrimaryId => Servers::SINCE_7_0,
             Self::UnknownField | Self::InvalidField => Servers::SINCE_7_2,
+            Self::CharacterInField => Servers::REDIS_8_6_AND_VALKEY_9,
             Self::OwnRole => Servers::REDIS_SINCE_7_2,
             Self::OtherShardId { .. } => Servers::VALKEY_8,
             Self::RepeatedNode { .. } => Servers::VALKEY_9,
@@ -168,6 +171,9 @@ impl Fault {
             }
             Self::InvalidField => {
                 "The line is damaged: a field behind its address, such as shard-id or tls-port, has no valid value."
+            }
+            Self::CharacterInField => {
+                "The line has a backslash or a control character in a field behind its address."
             }
             Self::FieldOfValkey(_) => "The line has a field behind its address that only Valkey writes.",
             Self::UnknownFlag(_) => "The line is damaged: it has an unknown flag in column 3.",

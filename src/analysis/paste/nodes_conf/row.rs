@@ -98,6 +98,9 @@ fn check_field(field: &str) -> Option<Fault> {
     if !is_valid || value.contains(|c| FORBIDDEN_IN_FIELDS.contains(c)) {
         return Some(Fault::InvalidField);
     }
+    if value.contains(|c: char| c == '\\' || c.is_ascii_control()) {
+        return Some(Fault::CharacterInField);
+    }
     unknown_to.map(Fault::FieldOfValkey)
 }
 
