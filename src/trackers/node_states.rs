@@ -4,6 +4,7 @@
 //! - What it was doing before it fell silent.
 //! - Which writes it has accepted as a primary. Reported by `data_lost` if its successor or its snapshot lacks them.
 //! - Whether its replication link is unstable, and whether it lacked most keys of its primary. It is no failover candidate then.
+//! - How its full sync is going. Reported by `replica_link_down`.
 //! - By which address it calls itself. Reported by `address_lost`.
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
@@ -28,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use super::data_loss::{
     ClientWrites, LastWrites, LostWrites, Replicated, RollbackTracker, WriteHistory, update_last_writes,
 };
-use super::replication::{LinkHistory, UnstableLink};
+use super::replication::{LinkHistory, SyncHistory, SyncProgress, UnstableLink};
 use super::settings::{EMERGENCY_VALUES, Outages};
 pub use memory_growth::Contents;
 use memory_growth::MemoryGrowth;
@@ -79,6 +80,10 @@ struct NodeState {
     link: LinkHistory,
     #[serde(skip)]
     unstable_link: Option<UnstableLink>,
+    #[serde(skip)]
+    sync: SyncHistory,
+    #[serde(skip)]
+    sync_progress: Option<SyncProgress>,
     /// Whether it lacked most keys when it was last compared with its primary.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     lacks_keys: bool,
@@ -137,6 +142,8 @@ pub struct NodeStates {
     pub lost_writes: BTreeMap<NodeId, LostWrites>,
     /// The replicas whose links are unstable in this poll.
     pub unstable_links: BTreeMap<NodeId, UnstableLink>,
+    /// The replicas that are in a full sync in this poll.
+    pub sync_progress: BTreeMap<NodeId, SyncProgress>,
     /// The replicas that lacked most keys when they were last compared with their primaries.
     pub lacking_keys: BTreeSet<NodeId>,
     /// The availability zones of the nodes that do not reply.
@@ -250,6 +257,7 @@ impl NodeStateTracker {
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
 
             states.unstable_links.extend(node.unstable_link.map(|link| (*id, link)));
+            states.sync_progress.extend(node.sync_progress.map(|progress| (*id, progress)));
             if node.lacks_keys {
                 states.lacking_keys.insert(*id);
             }
@@ -284,6 +292,7 @@ impl NodeState {
 
     fn update_replication(&mut self, view: &ClusterView, member: &Member) {
         self.unstable_link = self.link.update(view, member);
+        self.sync_progress = self.sync.update(view, member);
 
         if view.primary_of(member).is_none_or(|primary| primary.is_replicated_by(member)) {
             self.lacks_keys = find_missing_keys(view, member).is_some();

@@ -4,6 +4,7 @@
 
 pub(super) mod clock_skew;
 mod full_sync_estimate;
+mod grace;
 mod lag_causes;
 mod lag_finding;
 mod lag_limits;

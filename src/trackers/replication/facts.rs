@@ -36,6 +36,17 @@ impl LagDetails {
     }
 }
 
+/// How a replica approaches the data of its primary, in a full sync or by working off its lag.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Pace {
+    /// The work goes on. The time that is left at the present rate is `None` until there is a rate.
+    Advancing { seconds_left: Option<f64> },
+    /// The counter of the work has stood still for so long.
+    Stalled { seconds: f64 },
+    /// No counter shows progress.
+    Unmeasured,
+}
+
 /// Bytes per second of the replication stream, over the last 20 seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct StreamRates {

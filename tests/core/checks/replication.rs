@@ -1,7 +1,9 @@
 //! Replication lag, links, full syncs and clocks.
 
 mod clocks;
+mod excuses;
 mod full_syncs;
+mod graces;
 mod lag;
 mod lag_age;
 mod lag_causes;

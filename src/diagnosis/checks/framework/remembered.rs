@@ -10,7 +10,7 @@ use rce_trackers::counter_rates::Counter;
 use rce_trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
 use rce_trackers::failover::FailedHandovers;
 use rce_trackers::node_states::{Contents, Work};
-use rce_trackers::replication::UnstableLink;
+use rce_trackers::replication::{SyncProgress, UnstableLink};
 use rce_trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -149,6 +149,11 @@ pub(in crate::checks) fn lost_writes<'a>(context: &Context<'a>, id: NodeId) -> R
 /// The link of a replica, if the polls up to this one show it as unstable.
 pub(in crate::checks) fn find_unstable_link(context: &Context<'_>, id: NodeId) -> Option<UnstableLink> {
     context.history.times.nodes.unstable_links.get(&id).copied()
+}
+
+/// How the full sync of a replica is going, if the polls up to this one show that.
+pub(in crate::checks) fn find_sync_progress(context: &Context<'_>, id: NodeId) -> Option<SyncProgress> {
+    context.history.times.nodes.sync_progress.get(&id).copied()
 }
 
 /// Whether a replica lacked most keys when it was last compared with its primary.

@@ -1,5 +1,6 @@
 //! What the findings of both checks of the lag have in common: the cause, whether the lag grows, and what that leads to.
 
+use super::grace::{READS_ARE_OLD, has_readers};
 use super::lag_causes::{LagCause, LagExplanation, explain_lag, have_writes_risen};
 use super::lagging_replica::LaggingReplica;
 use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_roles_for_load, with_slow_clients};
@@ -14,6 +15,8 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
     let LaggingReplica { member, primary, lag, details, .. } = *replica;
     let LagExplanation { cause, text: reason } = explain_lag(context, replica);
     let closes_in = estimate_link_closure(replica, cause);
+    let is_stale =
+        details.min_seconds > context.limits.replication_lag_seconds && has_readers(context, member);
 
     let headline = if replica.is_exact() {
         format!("Replica {member} lags {lag} behind its primary {primary}.")
@@ -24,6 +27,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         Some(format!("Cause: {reason}.")),
         describe_trend(replica, cause),
         describe_outlook(replica, cause, closes_in),
+        is_stale.then(|| READS_ARE_OLD.to_owned()),
         Some(ending.to_owned()),
     ];
 
@@ -35,6 +39,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         .with_fluctuation(replica.is_exact().then_some(Gauge))
         .in_situation(cause.situation())
         .with_nodes(role::PRIMARY, [primary.member])
+        .with_nodes("STALE", is_stale.then_some(member))
         .with_nodes("FLOODED", have_writes_risen(replica).then_some(primary.member))
         .with_evidence("lag", Bytes(lag.bytes))
         .with_optional_evidence("not_received", details.unreceived.map(Bytes))

@@ -3,7 +3,7 @@
 use crate::checks::framework::remembered::find_unstable_link;
 use crate::checks::prelude::*;
 use rce_cluster::model::node_snapshot::ConnectedReplica;
-use rce_trackers::replication::{LagDetails, LagSource, ReplicationLag};
+use rce_trackers::replication::{LagDetails, LagSource, Pace, ReplicationLag};
 
 /// Seconds without an acknowledgement after which a replica counts as frozen. Replicas acknowledge once a second.
 const FROZEN_AFTER_SECONDS: u64 = 3;
@@ -51,8 +51,14 @@ impl<'a> LaggingReplica<'a> {
         self.details.unreceived.unwrap_or(self.lag.bytes)
     }
 
-    pub(super) fn is_shrinking(&self) -> bool {
-        self.details.rates.is_some_and(|rates| rates.lag_growth() < 0.0)
+    /// Whether its lag shrinks, and when it is gone at the present rates.
+    pub(super) fn measure_pace(&self) -> Pace {
+        match self.details.rates.map(|rates| rates.lag_growth()) {
+            Some(growth) if growth < 0.0 => {
+                Pace::Advancing { seconds_left: Some(self.lag.bytes as f64 / -growth) }
+            }
+            _ => Pace::Unmeasured,
+        }
     }
 }
 

@@ -1,8 +1,10 @@
 //! A replica reports that the link to its primary is down (`master_link_status`).
 //!
-//! The link also counts as down during a full sync. If more bytes were received or loaded since the previous poll, or the
-//! primary still writes the RDB file for it, a replica is joining, which is no finding; `failover_not_ready` reports whether
-//! the replica could be promoted meanwhile. The check is also clear if the primary has failed or does not reply: no link is
+//! The link also counts as down during a full sync. That is no finding while the replica has a grace: see `grace`.
+//! `failover_not_ready` reports whether the replica could be promoted meanwhile. A child process that hangs in a full sync is
+//! reported here, and not by `persistence_failing`.
+//!
+//! The check is also clear if the primary has failed or does not reply: no link is
 //! possible then, and other checks report the primary.
 //!
 //! A replica that cannot write the received file blocks for five seconds at each attempt, and replies in between. While it
@@ -11,10 +13,11 @@
 //! A link also counts as down if the primary refuses `REPLCONF`, and so closes it once a second. So does a link
 //! that comes back after each break and does not let the replica catch up: see `trackers::replication`.
 
+use super::grace::{MAX_SYNC_TIME, READS_ARE_OLD, has_grace, has_readers};
 use super::unacknowledged::find_refused_replconf;
 use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
-use crate::checks::framework::remembered::find_unstable_link;
+use crate::checks::framework::remembered::{find_sync_progress, find_unstable_link};
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::calls_old_address;
@@ -23,6 +26,7 @@ use rce_cluster::model::finding::NodeGroup;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::node_snapshot::PrimaryLink;
 use rce_cluster::shard::{find_key_shortage, is_spare_copy, rank_replicas, replicas_of};
+use rce_trackers::replication::{Pace, SyncPhase, SyncProgress};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replica_link_down",
@@ -113,10 +117,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(link) = replication.link.as_ref().filter(|link| !link.up) else { return Clear };
 
     let primary = context.view.primary_of(node.member);
-    if is_sync_progressing(context, node)
-        || is_waiting_for_rdb_file(context, node)
-        || primary.is_some_and(|primary| primary.is_failed || !context.view.is_running(primary))
-    {
+    if primary.is_some_and(|primary| primary.is_failed || !context.view.is_running(primary)) {
+        return Clear;
+    }
+
+    let sync = find_sync_progress(context, node.member.id);
+    if sync.is_some_and(|sync| has_grace(context, node.member, sync.pace, MAX_SYNC_TIME)) {
         return Clear;
     }
 
@@ -125,12 +131,16 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let primary_label = primary.map_or("its primary".to_owned(), |primary| primary.label.to_string());
     let duration = describe_duration(link);
     let headline = format!("Replication link down{duration}: replica {node} has no link to {primary_label}.");
-    let details = describe_sync(node, link);
+    let pace = sync.map(|sync| describe_pace(sync, &primary_label)).unwrap_or_default();
+    let is_read = has_readers(context, node.member);
 
     let keys = node.member.keys();
     let primary_keys = primary.and_then(Member::keys);
     let mut finding = Finding::new(Subject::node(node.member), headline)
-        .with_details(details)
+        .with_details(describe_sync(node, link))
+        .with_details(pace)
+        .with_details(if is_read { READS_ARE_OLD } else { "" })
+        .with_nodes("STALE", is_read.then_some(node.member))
         .with_magnitude(link.down_seconds.unwrap_or(0) as f64)
         .with_nodes(role::PRIMARY, primary)
         .with_optional_evidence("down", link.down_seconds.map(|down| Seconds(down as f64)))
@@ -168,7 +178,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             finding.in_situation("primary_has_another_address")
         }
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
-        _ => finding.in_situation(situation::NO_CONNECTION),
+        _ => finding.in_situation(choose_situation(sync)),
     };
     finding.into()
 }
@@ -218,19 +228,36 @@ fn describe_sync(node: Node<'_>, link: &PrimaryLink) -> String {
     }
 }
 
-/// Whether the primary has accepted the full sync and still writes the RDB file, which takes minutes for a large dataset.
-fn is_waiting_for_rdb_file(context: &Context<'_>, node: Node<'_>) -> bool {
-    let primary = node.member.primary.and_then(|id| context.replying_node(id));
-    primary.is_some_and(|node| {
-        context.previous.has_advanced(node, |it| it.unsigned("rdb_current_bgsave_time_sec"))
-    }) && context.view.connection_at_primary(node.member).is_some_and(|line| line.state == "wait_bgsave")
+/// A sentence about the pace of a full sync; empty if there is nothing to tell.
+fn describe_pace(sync: SyncProgress, primary: &str) -> String {
+    let child = format!("It waits for a child process of {primary}");
+    match (sync.phase, sync.pace) {
+        (SyncPhase::Save, Pace::Stalled { seconds }) => {
+            let time = format_seconds(seconds);
+            format!("{child}, which has reported no progress for {time}. No save can start there meanwhile.")
+        }
+        (SyncPhase::Save, Pace::Advancing { seconds_left: Some(seconds) }) => {
+            format!("{child}. {}", describe_time_left(seconds))
+        }
+        (SyncPhase::Save, _) => format!("{child}."),
+        (_, Pace::Stalled { seconds }) => {
+            format!("That has made no progress for {}.", format_seconds(seconds))
+        }
+        (_, Pace::Advancing { seconds_left: Some(seconds) }) => describe_time_left(seconds),
+        _ => String::new(),
+    }
 }
 
-/// Whether a full sync has received or loaded more bytes since the previous poll.
-fn is_sync_progressing(context: &Context<'_>, node: Node<'_>) -> bool {
-    let is_reading = context.previous.has_advanced(node, |snapshot| {
-        let link = snapshot.replication.as_ref().ok()?.link.as_ref()?;
-        link.sync_in_progress.then_some(link.sync_read_bytes)
-    });
-    is_reading || context.previous.has_advanced(node, |it| it.unsigned("loading_loaded_bytes"))
+fn describe_time_left(seconds: f64) -> String {
+    format!("At the present rate, that takes about {} more.", format_seconds(seconds.max(1.0)))
+}
+
+/// Chooses the steps for a replica whose primary neither lacks keys, holds back syncs nor refuses it.
+fn choose_situation(sync: Option<SyncProgress>) -> &'static str {
+    let Some(sync) = sync else { return situation::NO_CONNECTION };
+    match (sync.phase, sync.pace) {
+        (SyncPhase::Save, Pace::Stalled { .. }) => "sync_hangs",
+        (_, Pace::Stalled { .. }) => situation::NO_CONNECTION,
+        _ => "sync_is_slow",
+    }
 }

@@ -9,10 +9,13 @@
 //! A replica that has never acknowledged data has no known offset. It lags if it receives nothing while its primary runs writes.
 //! A replica that lacks most keys has missed writes, too, whatever its offset is.
 //!
-//! The seconds do not count while a replica catches up after a sync. A pause that began before the first poll is reported at
+//! The seconds do not count while a replica that catches up after a sync has a grace: see `grace`.
+//!
+//! A pause that began before the first poll is reported at
 //! once, because its age is unknown. `behind` comes from the offsets of the last 120 polls, and is a minimum if the replica is
 //! further behind. The rates are those of the last 20 seconds, and `link_closes_in` assumes that they stay so.
 
+use super::grace::{MAX_CATCH_UP_TIME, has_grace};
 use super::lag_causes::is_paused;
 use super::lag_finding::start_finding;
 use super::lagging_replica::{LaggingReplica, evaluate_lags};
@@ -71,9 +74,11 @@ fn has_lagged_from_the_start(context: &Context<'_>, replica: &LaggingReplica<'_>
 fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
     let limit = context.limits.replication_lag_bytes;
     let max_age = context.limits.replication_lag_seconds;
-    let LaggingReplica { lag, details, primary, .. } = *replica;
+    let LaggingReplica { member, lag, details, primary, .. } = *replica;
     // A full sync ends with data that is as old as the sync was long.
-    let is_old = details.min_seconds > max_age && !(details.is_after_link_loss && replica.is_shrinking());
+    let is_excused =
+        details.is_after_link_loss && has_grace(context, member, replica.measure_pace(), MAX_CATCH_UP_TIME);
+    let is_old = details.min_seconds > max_age && !is_excused;
     let may_be_old =
         details.has_stopped_applying && is_paused(replica) && has_lagged_from_the_start(context, replica);
 

@@ -19,7 +19,9 @@ fn replica_without_its_link_is_reported() {
     assert_eq!(*find_evidence(finding, "down"), EvidenceValue::Seconds(42.0));
     assert_eq!(*find_evidence(finding, "sync_in_progress"), EvidenceValue::Flag(false));
 
-    let syncing = |read: &str| healthy().link("r1", Link::Syncing).info("r1", "master_sync_read_bytes", read);
+    let small = healthy().info("r1", "master_sync_total_bytes", "9000");
+    let syncing =
+        |read: &str| small.clone().link("r1", Link::Syncing).info("r1", "master_sync_read_bytes", read);
     assert!(
         poll_twice(&syncing("1000"), &syncing("2000")).is_clear("replica_link_down"),
         "the sync progresses"
@@ -28,16 +30,14 @@ fn replica_without_its_link_is_reported() {
     assert!(
         stuck.finding("replica_link_down").summary.ends_with("A full sync is in progress, 2.0 kB received.")
     );
-    let waiting = |seconds: &str| syncing("0").info("m1", "rdb_current_bgsave_time_sec", seconds);
-    assert!(poll_twice(&waiting("60"), &waiting("65")).is_clear("replica_link_down"));
-    let ignored = poll_twice(&waiting("-1"), &waiting("-1"));
+    let saving = syncing("0").info("m1", "rdb_bgsave_in_progress", "1");
+    let waiting = |keys: &str| saving.clone().info("m1", "current_save_keys_processed", keys);
+    assert!(poll_twice(&waiting("1"), &waiting("1025")).is_clear("replica_link_down"));
+    let ignored = poll_twice(&syncing("0"), &syncing("0"));
     assert!(ignored.finding("replica_link_down").summary.ends_with("received nothing yet."));
     let loading = |loaded: &str| {
-        healthy().link("r1", Link::Down { seconds: 9 }).loading("r1").info(
-            "r1",
-            "loading_loaded_bytes",
-            loaded,
-        )
+        let cluster = healthy().link("r1", Link::Down { seconds: 9 }).loading("r1");
+        cluster.info("r1", "loading_total_bytes", "9000").info("r1", "loading_loaded_bytes", loaded)
     };
     assert!(poll_twice(&loading("1000"), &loading("2000")).is_clear("replica_link_down"));
     assert!(poll_once(&healthy().kill("r1")).is_clear("replica_link_down"), "the replica does not reply");

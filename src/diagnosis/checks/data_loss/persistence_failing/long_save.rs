@@ -2,8 +2,8 @@
 //! save, rewrite or full sync can start.
 //!
 //! It is reported after `save_duration_seconds`, if it has run four times as long as usual. Usual is the time of the previous
-//! one, and at least ten seconds for each gigabyte of memory. A child that feeds another node is no save: other checks report a
-//! full sync or a migration without progress.
+//! one, and at least ten seconds for each gigabyte of memory. A child that feeds another node is no save: `replica_link_down`
+//! reports a full sync without progress, and `migration_stalled` such a migration.
 
 use crate::checks::prelude::*;
 use rce_cluster::model::child_process::{ChildProcess, list_replicas};
