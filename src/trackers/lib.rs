@@ -342,6 +342,7 @@ impl Trackers {
                 nodes: states,
                 observed_since: self.observed_since,
                 failed_handovers: self.failed_handovers.update(view),
+                redirecting_changes: topology.redirecting_changes,
                 slots_served: topology.slots_served_at,
                 owned_slots: topology.owned_slots,
                 absences,

@@ -195,6 +195,8 @@ pub struct FactTimes {
     pub observed_since: Option<MonotonicTime>,
     /// The requests for a handover in the last ten minutes that have changed no role, by primary.
     pub failed_handovers: BTreeMap<NodeId, FailedHandovers>,
+    /// The last change of each node after which its shard redirects clients with an older slot map.
+    pub redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which a node served slots.
     pub slots_served: Option<MonotonicTime>,
     /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.

@@ -39,6 +39,8 @@ pub(crate) struct TopologyTracker {
     #[serde(skip)]
     totals: ChangeTotals,
     changed_at: Option<MonotonicTime>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     failovers: Vec<Failover>,
     #[serde(skip)]
     failed_since: BTreeMap<NodeId, MonotonicTime>,
@@ -58,6 +60,9 @@ pub(crate) const MAX_FAILOVERS: usize = 64;
 /// How long a failover is kept, in seconds.
 const MAX_FAILOVER_AGE: f64 = 86_400.0;
 
+/// How long a change that causes redirects is kept, in seconds.
+const MAX_CHANGE_AGE: f64 = 3600.0;
+
 /// Failovers of one shard between two polls that are followed back to the last known owner.
 const MAX_UNSEEN_FAILOVERS: usize = 8;
 
@@ -67,6 +72,8 @@ pub(crate) struct Topology {
     pub(crate) changes: Vec<NodeChange>,
     pub(crate) totals: ChangeTotals,
     pub(crate) changed_at: Option<MonotonicTime>,
+    /// The last change of each node after which its shard redirects clients with an older slot map.
+    pub(crate) redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     pub(crate) failovers: Vec<Failover>,
     pub(crate) failed_since: BTreeMap<NodeId, MonotonicTime>,
     pub(crate) removed: BTreeSet<NodeId>,
@@ -93,6 +100,7 @@ impl TopologyTracker {
             changes,
             totals: self.totals,
             changed_at: self.changed_at,
+            redirecting_changes: self.redirecting_changes.clone(),
             failovers: self.failovers.clone(),
             failed_since: self.failed_since.clone(),
             removed: self.removed.clone(),
@@ -186,11 +194,16 @@ impl TopologyTracker {
     fn count_changes(&mut self, view: &ClusterView, events: &[NodeChange]) {
         for event in events {
             self.changed_at = Some(view.polled_at);
+            if causes_redirects(&event.change) {
+                self.redirecting_changes.insert(event.id, view.polled_at);
+            }
             match TopologyChange::KINDS.iter().position(|kind| *kind == event.change.kind()) {
                 Some(kind) => self.totals.changes[kind] += 1,
                 None => self.totals.failovers += 1,
             }
         }
+
+        self.redirecting_changes.retain(|_, at| view.polled_at.seconds_since(*at) < MAX_CHANGE_AGE);
         self.failovers.retain(|failover| view.polled_at.seconds_since(failover.seen_at) < MAX_FAILOVER_AGE);
         let surplus = self.failovers.len().saturating_sub(MAX_FAILOVERS);
         self.failovers.drain(..surplus);
@@ -288,6 +301,15 @@ impl TopologyTracker {
             known.replied_at = Some(now);
         }
     }
+}
+
+/// Whether the shard of the changed node redirects clients that do not know of the change yet. A node that only gains slots
+/// redirects fewer commands than before.
+fn causes_redirects(change: &TopologyChange) -> bool {
+    !matches!(
+        change,
+        TopologyChange::SlotsMoved { lost: 0, .. } | TopologyChange::Joined | TopologyChange::Left
+    )
 }
 
 /// Number of topology changes since the exporter started.

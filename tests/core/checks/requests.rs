@@ -11,6 +11,7 @@ pub(super) mod figures;
 mod logins;
 mod normal_operation;
 mod paused_writes;
+mod redirect_graces;
 mod redirects;
 mod refusals;
 mod refused_pings;

@@ -186,6 +186,13 @@ pub(in crate::checks) fn last_topology_change(context: &Context<'_>) -> Remember
     remember(context, context.history.topology_changed_at.map(|at| ((), at)))
 }
 
+/// The last change in a shard after which its nodes redirect clients that have an older slot map.
+pub(in crate::checks) fn last_redirecting_change(context: &Context<'_>, shard: &str) -> Remembered<()> {
+    let changes = context.history.times.redirecting_changes.iter();
+    let own = changes.filter(|(id, _)| context.view.member(**id).is_some_and(|node| *node.shard == *shard));
+    remember(context, own.map(|(_, at)| ((), *at)).max())
+}
+
 /// The last poll in which a node served slots.
 pub(in crate::checks) fn last_owners(context: &Context<'_>) -> Remembered<()> {
     remember(context, context.history.times.slots_served.map(|at| ((), at)))

@@ -1,12 +1,13 @@
-//! A node replies to more commands per second with MOVED or ASK than the limit allows, and no change of the topology
+//! A node replies to more commands per second with MOVED or ASK than the limit allows, and no change of its shard
 //! explains it: clients do not refresh their slot map, or read from replicas without READONLY.
 //!
-//! The rate covers the last minute. After a change of the topology the check is clear for as long as its hold. While slots
-//! are open, ASK is normal and only MOVED counts. A tool that sends `RESTORE` to every node is no client.
+//! The rate covers the last minute. A node is clear for as long as the hold after its own shard has lost slots, or a node of
+//! that shard has changed its role or address. While slots are open, ASK is normal and only MOVED counts.
+//! A tool that sends `RESTORE` to every node is no client.
 
 use super::failure_causes::find_requests;
 use super::refusal_rates::rate_of_refusals;
-use crate::checks::framework::remembered::last_topology_change;
+use crate::checks::framework::remembered::{last_redirecting_change, last_topology_change};
 use crate::checks::prelude::*;
 use rce_trackers::counter_rates::Counter;
 
@@ -34,20 +35,16 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let slots_are_open = !context.history.migrations.is_empty();
     let redirects = if slots_are_open { moved } else { moved + ask };
     let limit = context.limits.redirects_per_second;
+    let recent = find_requests(context, node).and_then(|requests| requests.recent.as_ref());
+    let is_repair = recent.is_some_and(|rates| rates.redirected_copies >= redirects / 2.0);
+    if redirects <= limit || is_repair || are_clients_adapting(context, node) {
+        return Clear;
+    }
+
     let unchanged = match last_topology_change(context) {
         Seen { age, .. } => Some(age),
         NeverSeen => None,
     };
-
-    // A longer hold delays the alert, and must not hide the finding.
-    let time_to_adapt = context.find_hold(&CHECK).min(CHECK.hold);
-    let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < time_to_adapt.as_secs_f64());
-    let recent = find_requests(context, node).and_then(|requests| requests.recent.as_ref());
-    let is_repair = recent.is_some_and(|rates| rates.redirected_copies >= redirects / 2.0);
-    if redirects <= limit || has_just_changed || is_repair {
-        return Clear;
-    }
-
     let role = node.member.role.map_or("node", |role| role.as_str());
     let headline = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
     let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
@@ -64,4 +61,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("slots_open", slots_are_open)
         .with_optional_evidence("topology_unchanged", unchanged.map(Seconds));
     finding.into()
+}
+
+/// Whether the shard of a node has changed so recently that clients may still have the slot map from before.
+fn are_clients_adapting(context: &Context<'_>, node: Node<'_>) -> bool {
+    // A longer hold delays the alert, and must not hide the finding.
+    let time_to_adapt = context.find_hold(&CHECK).min(CHECK.hold);
+    matches!(last_redirecting_change(context, &node.member.shard), Seen { age, .. } if age < time_to_adapt.as_secs_f64())
 }
