@@ -1,8 +1,9 @@
 //! Changes of the topology, the owners of slots over time, and whether clients follow a failover.
 //!
-//! Other modules may read the failovers and the traffic after them.
+//! Other modules may read the failovers, the requests for handovers, and the traffic after failovers.
 
 mod failed_handovers;
+mod handover_requests;
 mod handovers;
 mod lost_replicas;
 mod slot_owners;
@@ -12,6 +13,8 @@ mod traffic;
 pub(super) use failed_handovers::FailedHandoverTracker;
 pub use failed_handovers::FailedHandovers;
 pub(super) use lost_replicas::LostReplicaTracker;
+pub(super) use handover_requests::HandoverRequestTracker;
+pub use handover_requests::HandoverRequests;
 pub use topology::{ChangeTotals, Failover};
 pub(super) use topology::{MAX_FAILOVERS, TopologyTracker};
 pub(super) use traffic::TrafficTracker;

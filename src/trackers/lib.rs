@@ -46,7 +46,8 @@ use data_loss::{
     MoveTracker, OrphanedKeys, update_key_histories, update_orphaned_keys,
 };
 use failover::{
-    ClientListResult, FailedHandoverTracker, LostReplicaTracker, TopologyTracker, TrafficTracker,
+    ClientListResult, FailedHandoverTracker, HandoverRequestTracker, LostReplicaTracker, TopologyTracker,
+    TrafficTracker,
 };
 use forecasts::ForecastTracker;
 use load::{LoadTracker, SeriesTracker};
@@ -125,6 +126,8 @@ pub struct Trackers {
     lost_replicas: LostReplicaTracker,
     #[serde(default)]
     key_sizes: KeySizeTracker,
+    #[serde(default)]
+    handover_requests: HandoverRequestTracker,
     pub separate_clusters: SeparateClusters,
     #[serde(skip)]
     pub last_replies: LastReplies,
@@ -206,7 +209,9 @@ impl Trackers {
         let (replication_lags, lag_details) = self.replication.update(view);
         let clock_offsets = self.replication.clocks(view);
         let write_rates = self.replication.write_rates(view);
-        let full_syncs = self.full_syncs.update(view, last, &new_restarts, &self.restarts.all);
+        let handover_requests = self.handover_requests.update(view, previous);
+        let full_syncs =
+            self.full_syncs.update(view, last, &new_restarts, &self.restarts.all, &handover_requests);
 
         // Migrations, and where the keys are.
         let migrations = self.migration_progress.update(view);
@@ -342,6 +347,7 @@ impl Trackers {
                 nodes: states,
                 observed_since: self.observed_since,
                 failed_handovers: self.failed_handovers.update(view),
+                handover_requests,
                 redirecting_changes: topology.redirecting_changes,
                 slots_served: topology.slots_served_at,
                 owned_slots: topology.owned_slots,

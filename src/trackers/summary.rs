@@ -9,7 +9,7 @@ use super::counter_rates::CounterRates;
 use super::data_loss::{
     Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, MovedLoss, OrphanedKeys,
 };
-use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic};
+use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic, HandoverRequests};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{Defragmentation, FullestSlot, HitRate, ResidentGrowth};
@@ -195,6 +195,8 @@ pub struct FactTimes {
     pub observed_since: Option<MonotonicTime>,
     /// The requests for a handover in the last ten minutes that have changed no role, by primary.
     pub failed_handovers: BTreeMap<NodeId, FailedHandovers>,
+    /// The requests for a handover in the last hour, oldest first.
+    pub handover_requests: Arc<Vec<HandoverRequests>>,
     /// The last change of each node after which its shard redirects clients with an older slot map.
     pub redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which a node served slots.

@@ -3,7 +3,7 @@
 //! Other subjects may ask whether repeated stalls have paged.
 
 pub(super) mod epoch_collision;
-mod failed_handovers;
+mod repeated_handovers;
 pub(super) mod slot_maps_disagree;
 pub(super) mod slots_flapping;
 pub(super) mod slots_imbalanced;

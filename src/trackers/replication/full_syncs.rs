@@ -1,6 +1,9 @@
 //! Detects full syncs: how many each primary has given in the last hour, and how many of them are expected, because the
 //! replica is new, was restarted or changed its primary, or because its primary was restarted. Reported by `resync_loop`.
 //!
+//! A handover can cause a full sync, too. A replica of Redis that is promoted again too soon steps back at once with a new
+//! replication id, and its primary refuses the partial sync. `slots_interrupted` reports handovers that are repeated.
+//!
 //! Servers also count the syncs of backup tools. So a sync counts only if a replica may have caused it: its link was not seen to be
 //! up before and afterwards, or the primary has refused a partial sync, for which a replica asks after a short break.
 
@@ -10,6 +13,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, Readings, Span, Window, as_run_id_text};
+use crate::failover::HandoverRequests;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::restart::Restart;
@@ -93,6 +97,7 @@ impl FullSyncTracker {
         previous: Option<&ClusterView>,
         new: &[Restart],
         restarts: &[Restart],
+        handovers: &[HandoverRequests],
     ) -> Vec<FullSyncs> {
         for member in &view.members {
             self.update_replica(view, member, previous);
@@ -101,7 +106,8 @@ impl FullSyncTracker {
             self.add_restart_of_primary(view, restart, restarts);
         }
         for member in &view.members {
-            self.add_counters(view, previous, member, new.iter().find(|restart| restart.node == member.id));
+            let restart = new.iter().find(|restart| restart.node == member.id);
+            self.add_counters(view, previous, member, restart, handovers);
         }
 
         for member in view.members.iter().filter(|member| member.is_link_up()) {
@@ -141,6 +147,7 @@ impl FullSyncTracker {
         previous: Option<&ClusterView>,
         member: &Member,
         restart: Option<&Restart>,
+        handovers: &[HandoverRequests],
     ) {
         let Some(snapshot) = member.snapshot_with_info() else { return };
         let now = SyncReading {
@@ -171,7 +178,12 @@ impl FullSyncTracker {
 
         // After a longer silence of the node, the full syncs may be more than an hour old.
         if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
-            let expected = self.count_expected(view, member, count);
+            let mut expected = self.count_expected(view, member, count);
+            if buffer_disconnections == 0 && has_handover_since(view, member, handovers, before.polled_at) {
+                // A replica that could not load the previous sync asks for no partial one.
+                expected = expected.max(count.min(refused.unwrap_or(0)));
+            }
+
             self.full_syncs.push(FullSyncs {
                 seen_at: view.polled_at,
                 after: before.polled_at,
@@ -246,6 +258,17 @@ impl FullSyncTracker {
     }
 }
 
+/// Whether the poll at this time, or a later one, has shown a request for a handover in the shard of a node.
+fn has_handover_since(
+    view: &ClusterView,
+    member: &Member,
+    handovers: &[HandoverRequests],
+    since: MonotonicTime,
+) -> bool {
+    let mut recent = handovers.iter().rev().take_while(|requests| requests.seen_at >= since);
+    recent.any(|requests| view.member(requests.node).is_some_and(|node| node.shard == member.shard))
+}
+
 /// Full syncs of a primary between two polls, and output buffers that exceeded their limit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FullSyncs {
@@ -258,7 +281,8 @@ pub struct FullSyncs {
     /// Number of full syncs: growth of INFO `sync_full`, without those of backup tools.
     pub count: u64,
     /// How many of them were to be expected, because a replica had just joined, restarted or changed its primary: a
-    /// rolling restart is not a loop. Each replica explains at most one per hour.
+    /// rolling restart is not a loop. Each replica explains at most one per hour. Those that follow a request for a
+    /// handover are expected, too.
     pub expected: u64,
     /// Number of connections closed because of their output buffer: growth of INFO
     /// `client_output_buffer_limit_disconnections`. Clients of any kind count; a replica among them returns with a full

@@ -6,4 +6,5 @@ mod forgotten_replicas;
 mod handovers;
 mod progress;
 mod readiness;
+mod repeated_handovers;
 mod traffic;

@@ -3,9 +3,12 @@
 //!
 //! The evidence `uncovered` is the time from the last reply of the old primary until the exporter first saw the new primary.
 //! If a shard had several failovers, the steps are for the last one that was no confirmed handover.
+//!
+//! The failovers of a series of handovers are left to `slots_interrupted`, so that the series sends one message.
 
 use std::time::Duration;
 
+use super::handover_series::list_handover_series;
 use crate::checks::framework::remembered::{find_stall_since, work_before_silence};
 use crate::checks::node_states::{Restarts, describe_work, list_restarts};
 use crate::checks::prelude::*;
@@ -98,9 +101,16 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if context.is_first_poll() {
         return Unknown("the first poll shows no change".to_owned());
     }
+
+    let mut reported = list_handover_series(context);
+    if !context.is_code_enabled("slots_interrupted") {
+        reported.clear();
+    }
+
     let window = context.limits.failover_recent_seconds;
     let recent = failovers.iter().filter(|failover| now.seconds_since(failover.seen_at) <= window);
-    let by_shard = group_by(recent, |failover| &failover.shard);
+    let unreported = recent.filter(|it| !reported.iter().any(|series| series.contains(it, context.interval)));
+    let by_shard = group_by(unreported, |failover| &failover.shard);
     CheckState::from_findings(by_shard.values().filter_map(|all| build_finding(context, all)))
 }
 

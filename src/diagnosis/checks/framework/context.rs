@@ -99,6 +99,11 @@ impl<'a> Context<'a> {
         check.find_severity(self.overrides).is_some()
     }
 
+    /// Whether the configuration lets the check with this code run. It is for checks of a subject that the caller may not use.
+    pub(in crate::checks) fn is_code_enabled(&self, code: &str) -> bool {
+        self.overrides.get(code).and_then(|configured| configured.enabled).unwrap_or(true)
+    }
+
     /// The configured hold of a check.
     pub(in crate::checks) fn find_hold(&self, check: &Check) -> Duration {
         check.find_hold(self.overrides)

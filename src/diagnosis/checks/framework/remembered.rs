@@ -8,7 +8,7 @@ use rce_cluster::model::persistence::Persistence;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::counter_rates::Counter;
 use rce_trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
-use rce_trackers::failover::FailedHandovers;
+use rce_trackers::failover::{FailedHandovers, HandoverRequests};
 use rce_trackers::node_states::{Contents, Work};
 use rce_trackers::replication::{SyncProgress, UnstableLink};
 use rce_trackers::requests::{NodeRequests, OwnerRate};
@@ -191,6 +191,11 @@ pub(in crate::checks) fn last_redirecting_change(context: &Context<'_>, shard: &
     let changes = context.history.times.redirecting_changes.iter();
     let own = changes.filter(|(id, _)| context.view.member(**id).is_some_and(|node| *node.shard == *shard));
     remember(context, own.map(|(_, at)| ((), *at)).max())
+}
+
+/// The requests for a handover that the nodes have received in the last hour, oldest first.
+pub(in crate::checks) fn list_handover_requests<'a>(context: &Context<'a>) -> &'a [HandoverRequests] {
+    &context.history.times.handover_requests
 }
 
 /// The last poll in which a node served slots.

@@ -3,10 +3,14 @@
 //! may have been on the exporter's own path.
 //!
 //! Restarts are the cause if they are behind at least half of the gaps. A poll sees another reason in each phase of a restart.
+//!
+//! The check also fires while handovers follow each other so closely that the writes of a shard stay paused.
 
 use std::time::Duration;
 
-use super::failed_handovers::find_repeated_handovers;
+use super::repeated_handovers::{
+    add_to_gaps, find_unmeasured_pause, list_blocking_handovers, list_repeated_handovers,
+};
 use super::slots_uncovered;
 use crate::checks::POLL_JITTER;
 use crate::checks::framework::remembered::find_stall_since;
@@ -22,7 +26,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(0),
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
-    evaluate: |context| find_repeated_gaps(context, MIN_GAPS, WINDOW),
+    evaluate: evaluate,
     explains: &["slots_interrupted", "node_stalled"],
     steps.shares_steps_of: Some("node_stalled"),
     causes.symptom: Symptom::Slowness,
@@ -32,6 +36,11 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 const MIN_GAPS: usize = 3;
 const WINDOW: Duration = minutes(10);
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    add_to_gaps(&list_blocking_handovers(context), find_repeated_gaps(context, MIN_GAPS, WINDOW))
+        .or_unknown(find_unmeasured_pause(context))
+}
 
 /// Whether this check pages for the slots of a node because the node is blocked again and again.
 pub(in crate::checks) fn pages_for_stalls(context: &Context<'_>, node: &Member) -> bool {
@@ -161,7 +170,8 @@ fn add_reason(
     finding.summary += &format!(" In {share} of them, {label} {cause}.");
 
     if last.reason == GapReason::WritesPaused
-        && let Some(handovers) = find_repeated_handovers(context, owner)
+        && let Some(handovers) =
+            list_repeated_handovers(context).into_iter().find(|it| it.subject == finding.subject)
     {
         return Some(Finding { evidence: finding.evidence, magnitude: finding.magnitude, ..handovers });
     }

@@ -1,8 +1,8 @@
 //! The same slots have been without service five times in an hour: as `slots_flapping`, but more rarely.
 //!
-//! Or three handovers in ten minutes have paused the writes, and changed no role.
+//! Or a shard keeps getting requests for a handover, each of which pauses its writes: see `repeated_handovers`.
 
-use super::failed_handovers::find_repeated_handovers;
+use super::repeated_handovers::{add_to_gaps, list_repeated_handovers};
 use super::slots_flapping::find_repeated_gaps;
 use crate::checks::prelude::*;
 use rce_trackers::slots::MAX_GAP_AGE;
@@ -22,13 +22,5 @@ pub(in crate::checks) static CHECK: Check = check! {
 const MIN_GAPS: usize = 5;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let gaps = find_repeated_gaps(context, MIN_GAPS, MAX_GAP_AGE);
-    let handovers =
-        context.view.owners().filter_map(|owner| find_repeated_handovers(context, owner)).collect_vec();
-    if handovers.is_empty() {
-        return gaps;
-    }
-
-    let others = gaps.findings().iter().filter(|gap| handovers.iter().all(|it| it.subject != gap.subject));
-    CheckState::from_findings(handovers.iter().chain(others).cloned())
+    add_to_gaps(&list_repeated_handovers(context), find_repeated_gaps(context, MIN_GAPS, MAX_GAP_AGE))
 }

@@ -1,11 +1,17 @@
 //! Primaries that have paused writes. Valkey 8.1 and later report that; for other servers see `trackers::requests`.
 
+use crate::checks::failover::is_paused_by_series;
 use crate::checks::prelude::*;
 use crate::checks::{Note, format_redis_cli};
 
-/// One finding for each owner of slots with paused writes.
+/// One finding for each owner of slots with paused writes. A pause that repeated handovers cause is left to `slots_flapping`.
 pub(super) fn find_paused_owners(context: &Context<'_>) -> Vec<Finding> {
-    owners_with_paused_writes(context).into_iter().map(|owner| build_finding(context, owner)).collect()
+    let mut owners = owners_with_paused_writes(context);
+    if context.is_code_enabled("slots_flapping") {
+        owners.retain(|owner| !is_paused_by_series(context, owner));
+    }
+
+    owners.into_iter().map(|owner| build_finding(context, owner)).collect()
 }
 
 fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {

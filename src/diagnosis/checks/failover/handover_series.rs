@@ -1,0 +1,109 @@
+//! Finds handovers that follow each other more often than planned work needs. `slots_interrupted` reports such a *series*, and
+//! `failover_happened` leaves its failovers out.
+//!
+//! A series has five requests in one shard, each within three minutes of the one before. Each restart in that shard excuses two
+//! requests, so a rolling restart is no series. Requests that change no role at all are failed handovers instead.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::checks::framework::remembered::list_handover_requests;
+use crate::checks::node_states::list_restarts;
+use crate::checks::prelude::*;
+use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::failover::{Failover, HandoverRequests};
+
+const MIN_REQUESTS: u64 = 5;
+
+/// One handover comes before a planned restart, and one goes back.
+const REQUESTS_PER_RESTART: u64 = 2;
+
+/// A single change of the roles may be the success of a handover that was tried again and again.
+const MIN_ROLE_CHANGES: usize = 2;
+
+/// Longest time between two requests of a series.
+const MAX_PAUSE: Duration = minutes(3);
+
+/// Longest time for which one request pauses the writes.
+const MAX_HANDOVER_TIME: Duration = seconds(10);
+
+/// The repeated handovers of one shard.
+pub(in crate::checks) struct HandoverSeries<'a> {
+    pub(in crate::checks) shard: &'a Arc<str>,
+    pub(in crate::checks) requests: u64,
+    /// The polls that showed the first and the last request.
+    pub(in crate::checks) first_at: MonotonicTime,
+    pub(in crate::checks) last_at: MonotonicTime,
+}
+
+impl HandoverSeries<'_> {
+    /// Whether a failover is one of these handovers. The roles can change one poll after their request.
+    pub(super) fn contains(&self, failover: &Failover, interval: Duration) -> bool {
+        let has_kept_replying = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
+        let time = self.first_at..=self.last_at.plus(interval.mul_f64(1.5));
+        has_kept_replying && failover.shard == *self.shard && time.contains(&failover.seen_at)
+    }
+}
+
+/// The series to which a further request would still belong.
+pub(in crate::checks) fn list_current_series<'a>(context: &Context<'a>) -> Vec<HandoverSeries<'a>> {
+    let mut all = list_handover_series(context);
+    all.retain(|series| context.view.polled_at.duration_since(series.last_at) <= MAX_PAUSE);
+    all
+}
+
+/// Whether a series keeps the writes of an owner paused for longer than one handover takes. `slots_flapping` pages for that.
+pub(in crate::checks) fn is_paused_by_series(context: &Context<'_>, owner: &Member) -> bool {
+    let reports_handover = |node: &Member| node.pause_reason() == Some("failover_in_progress");
+    let before = context.previous.view.as_ref().and_then(|last| last.member(owner.id));
+    let is_paused = context.history.write_pauses.paused.contains_key(&owner.id)
+        || (reports_handover(owner) && before.is_some_and(reports_handover));
+    if !is_paused {
+        return false;
+    }
+
+    let is_requesting = |series: &HandoverSeries<'_>| {
+        context.view.polled_at.duration_since(series.last_at) <= MAX_HANDOVER_TIME + context.interval
+    };
+    list_handover_series(context).iter().any(|series| *series.shard == owner.shard && is_requesting(series))
+}
+
+/// The series of the last hour, in all shards.
+pub(super) fn list_handover_series<'a>(context: &Context<'a>) -> Vec<HandoverSeries<'a>> {
+    let mut by_shard: BTreeMap<&Arc<str>, Vec<&HandoverRequests>> = BTreeMap::new();
+    for requests in list_handover_requests(context) {
+        if let Some(node) = context.view.member(requests.node) {
+            by_shard.entry(&node.shard).or_default().push(requests);
+        }
+    }
+
+    let mut all = Vec::new();
+    for (shard, requests) in by_shard {
+        let runs = requests.chunk_by(|one, next| next.seen_at.duration_since(one.seen_at) <= MAX_PAUSE);
+        all.extend(runs.filter_map(|run| find_series(context, shard, run)));
+    }
+    all
+}
+
+fn find_series<'a>(
+    context: &Context<'_>,
+    shard: &'a Arc<str>,
+    run: &[&HandoverRequests],
+) -> Option<HandoverSeries<'a>> {
+    if run.iter().filter(|requests| requests.has_changed_roles).count() < MIN_ROLE_CHANGES {
+        return None;
+    }
+
+    let first_at = run.first()?.seen_at;
+    let last_at = run.last()?.seen_at;
+    let time = first_at.minus(MAX_PAUSE)..=last_at;
+    let restarts = list_restarts(context, shard).iter().filter(|it| time.contains(&it.seen_at)).count();
+
+    let requests = run.iter().map(|requests| u64::from(requests.count)).sum();
+    (requests >= MIN_REQUESTS + REQUESTS_PER_RESTART * restarts as u64).then_some(HandoverSeries {
+        shard,
+        requests,
+        first_at,
+        last_at,
+    })
+}
