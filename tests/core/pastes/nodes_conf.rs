@@ -175,6 +175,13 @@ fn pasted_file_is_refused_for_a_fault_that_pasting_does_not_cause() {
 }
 
 #[test]
+fn open_slot_that_is_cut_to_the_length_of_an_id_is_no_joined_row() {
+    let paste = new_file().replace(&format!("\n{VARS}"), &format!(" [7->-{}", "b".repeat(35)));
+
+    assert_refused(&judge_as("paste", &paste), 6, "open slot");
+}
+
+#[test]
 fn what_pasting_does_to_a_file_is_no_damage() {
     let file = new_file();
     let pastes = [

@@ -46,7 +46,7 @@ pub(super) fn find_tables(content: &str) -> Vec<PastedTable> {
 /// Whether a line begins with a node id and an address.
 pub(super) fn is_row(line: &str) -> bool {
     let Some((id, address)) = line.split(' ').next_tuple() else { return false };
-    id.len() == ID_LENGTH && is_hexadecimal(id) && address.contains(':')
+    is_node_id(id) && address.contains(':')
 }
 
 #[derive(Default)]
@@ -101,6 +101,10 @@ fn first_word(line: &Line) -> &str {
     line.text.split(' ').next().unwrap_or_default()
 }
 
+fn is_node_id(word: &str) -> bool {
+    word.len() == ID_LENGTH && is_hexadecimal(word)
+}
+
 fn is_hexadecimal(word: &str) -> bool {
     word.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
@@ -123,5 +127,5 @@ fn is_altered(line: &Line) -> bool {
     }
 
     let mut slots = text.split(' ').skip(COLUMNS);
-    slots.any(|word| word.len() == ID_LENGTH || !word.starts_with(|c: char| c.is_ascii_digit() || c == '['))
+    slots.any(|word| is_node_id(word) || !word.starts_with(|c: char| c.is_ascii_digit() || c == '['))
 }
