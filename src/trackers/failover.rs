@@ -12,9 +12,9 @@ mod traffic;
 
 pub(super) use failed_handovers::FailedHandoverTracker;
 pub use failed_handovers::FailedHandovers;
-pub(super) use lost_replicas::LostReplicaTracker;
 pub(super) use handover_requests::HandoverRequestTracker;
 pub use handover_requests::HandoverRequests;
+pub(super) use lost_replicas::LostReplicaTracker;
 pub use topology::{ChangeTotals, Failover};
 pub(super) use topology::{MAX_FAILOVERS, TopologyTracker};
 pub(super) use traffic::TrafficTracker;

@@ -10,8 +10,8 @@ mod saturation;
 mod slow_commands;
 mod slow_nodes;
 mod stalls;
-mod usual_times;
 mod timeouts;
+mod usual_times;
 pub(super) mod workload;
 
 use crate::common::scenario::CheckedPoll;

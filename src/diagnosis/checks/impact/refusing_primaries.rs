@@ -29,6 +29,16 @@ pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>)
     refusing
 }
 
+/// A sentence about the primaries that refuse commands now, without its full stop; `None` if none does. The page about a lost quorum
+/// inhibits `commands_refused`, so it must state that harm.
+pub(in crate::checks) fn describe_refusing_primaries(context: &Context<'_>) -> Option<String> {
+    match refusing_primaries(context).collect_vec()[..] {
+        [] => None,
+        [primary] => Some(format!("{primary} refuses commands")),
+        ref primaries => Some(format!("{} primaries refuse commands", primaries.len())),
+    }
+}
+
 /// The slots whose owners run and refuse every command.
 pub(super) fn refused_slots(context: &Context<'_>) -> SlotSet {
     join_refused_slots(context, refusing_primaries(context))

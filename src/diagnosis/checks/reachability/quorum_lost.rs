@@ -10,7 +10,7 @@ use super::bus_links::find_unannounced_bus_port;
 use crate::checks::addresses::find_outdated_addresses;
 use crate::checks::data_loss::{Recovery, choose_recovery};
 use crate::checks::failover::group_candidates;
-use crate::checks::impact::describe_dead_shards;
+use crate::checks::impact::{describe_dead_shards, describe_refusing_primaries};
 use crate::checks::prelude::*;
 use rce_cluster::shard::{Presence, Votes, find_root};
 
@@ -92,6 +92,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
             .with_details(format!("{}. Only {votes}.", dead.nodes)),
         None => Finding::new(Subject::cluster(), format!("Quorum lost: only {votes}.")),
     };
+    let refusal = describe_refusing_primaries(context).map(|sentence| sentence + ".");
     let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
 
     // They run, but the others cannot reach them.
@@ -110,6 +111,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         cut_off.iter().any(|it| it.id == voter.id) || context.view.find_presence(voter) == Presence::CutOff
     });
     let finding = finding
+        .with_details(refusal.unwrap_or_default())
         .with_details(details)
         .with_evidence("voters", Count(voters as u64))
         .with_evidence("quorum", Count(quorum as u64))

@@ -37,7 +37,8 @@ pub(super) fn list_blocking_handovers(context: &Context<'_>) -> Vec<Finding> {
         let Some(series) = all_series.iter().find(|series| *series.shard == owner.shard) else { continue };
 
         let harm = format!("Writes to its {} hang now.", format_count(owner.slots.len(), "slot"));
-        findings.push(build_series_finding(context, owner, series).with_details(harm));
+        let finding = build_series_finding(context, owner, series).with_details(harm);
+        findings.push(Finding { over_since: None, ..finding });
     }
     findings
 }
@@ -83,7 +84,12 @@ fn build_series_finding(context: &Context<'_>, owner: &Member, series: &Handover
         .with_evidence("gaps", Count(series.requests))
         .with_list("owners", [owner])
         .with_evidence("last_at", context.time(series.last_at));
-    Finding { title: Some("Repeated handovers"), first_event_at: Some(series.first_at), ..finding }
+    Finding {
+        title: Some("Repeated handovers"),
+        first_event_at: Some(series.first_at),
+        over_since: Some(series.last_at),
+        ..finding
+    }
 }
 
 fn find_timed_out_handovers(context: &Context<'_>, owner: &Member) -> Option<Finding> {
@@ -113,5 +119,10 @@ fn find_timed_out_handovers(context: &Context<'_>, owner: &Member) -> Option<Fin
         .with_evidence("gaps", Count(failed.count))
         .with_list("owners", [owner])
         .with_evidence("last_at", context.time(failed.last_at));
-    Some(Finding { title: Some("Failed handovers"), first_event_at: Some(failed.first_at), ..finding })
+    Some(Finding {
+        title: Some("Failed handovers"),
+        first_event_at: Some(failed.first_at),
+        over_since: Some(failed.last_at),
+        ..finding
+    })
 }
