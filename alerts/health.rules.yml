@@ -23,7 +23,8 @@ groups:
     rules:
 
       # Condition: rediscluster_check_firing{check="cluster_unreachable"} is 1, and rediscluster_up is 0, when no node of the
-      # cluster replies to the exporter. rediscluster_node_ask_error{error} shows the kind of error for each node.
+      # cluster replies to the exporter. rediscluster_node_ask_error{error} shows the kind of error for each node. The check also
+      # fires if most nodes do not reply, and the others report neither their node table nor a working cluster.
       # The alert has the label together if at least three, and at least half, of the exporter's clusters are unreachable. The
       # network of the exporter is then a probable cause.
       # If the nodes only reject the login of the exporter, or the exporter does not trust their certificates, view_incomplete fires
@@ -258,7 +259,7 @@ groups:
           (max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="commands_refused"}[40s])
             or last_over_time((1*rediscluster_alert{check="commands_refused"} or 0*last_over_time(rediscluster_alert{check="commands_refused"}[10m])
               and on (redis_cluster) (rediscluster_alert{check="commands_refused"} == 0 and rediscluster_alert{check="commands_refused"} offset 1m))[10m:15s])
-            or ALERTS{check="commands_refused"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|split_brain|quorum_lost|address_lost|partitioned"} unless on (redis_cluster) rediscluster_alert{check="commands_refused"} == 0) == 1)
+            or ALERTS{check="commands_refused"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="commands_refused"} == 0) == 1)
           * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
             label_replace(last_over_time(rediscluster_finding{check="memory_exhaustion",redis_shard!=""}[15m]), "related_check", "$1", "check", "(.*)")
             or ALERTS{check="commands_refused",related_check="memory_exhaustion"}
@@ -268,7 +269,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="memory_exhaustion"} is 1 in two cases:
       # - A primary is close to its maxmemory, and cannot evict enough keys to make room.
-      # - The nodes on one host together use almost all memory of that host.
+      # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that only while the RSS stands
+      #   still.
       # The threshold for both cases is limits.memory_used_ratio (default 0.8).
       # Default limits: memory_used_ratio 0.8, host_memory_bytes (not set).
       # Hold: 5m, unless checks.memory_exhaustion.hold is set.
@@ -341,7 +343,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="slots_flapping"} is 1. The same slots have had three gaps in the last ten
       # minutes. A gap is a time in which no node serves the slots. Each restart of their primary is a gap, and so is each stall of
-      # two seconds or more.
+      # two seconds or more. The check also fires while repeated CLUSTER FAILOVER keeps the writes of a shard paused. Stop the
+      # program that sends it.
       # Default limits: none to configure.
       # Hold: 0s, unless checks.slots_flapping.hold is set.
       # Metrics: rediscluster_slots_unserved_seconds_total.
@@ -355,20 +358,6 @@ groups:
         annotations: { summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.", <<: *shared }
   - name: redis-cluster-p2
     rules:
-
-      # Condition: rediscluster_check_firing{check="partitioned"} is 1, and rediscluster_partitions is above 1. The nodes form
-      # groups that flag each other as PFAIL or FAIL. The exporter itself reaches all of these groups.
-      # Default limits: none to configure.
-      # Hold: 1m, unless checks.partitioned.hold is set.
-      # Metrics: rediscluster_partitions.
-      - alert: RedisClusterPartitioned
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="partitioned"}[40s])
-            or last_over_time((1*rediscluster_alert{check="partitioned"} or 0*last_over_time(rediscluster_alert{check="partitioned"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="partitioned"} == 0)[10m:15s])
-            or ALERTS{check="partitioned"} and on (redis_cluster) ALERTS{check=~"split_brain|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="partitioned"} == 0) == 1
-        labels: { check: partitioned }
-        annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
       # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
@@ -401,7 +390,8 @@ groups:
         annotations: { summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="replica_link_down"} is 1, and rediscluster_node_replication_link_up of a replica
-      # is 0. Or the replica reconnects again and again, and does not catch up. A full sync that makes progress does not count.
+      # is 0. Or the replica reconnects again and again, and does not catch up. A full sync counts only if it hangs, if it needs
+      # more than another hour, or if clients read from the replica meanwhile.
       # Default limits: none to configure.
       # Hold: 2m, unless checks.replica_link_down.hold is set.
       # Metrics: rediscluster_node_replication_link_up.
@@ -433,7 +423,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="replication_lag"} is 1. A replica is more than limits.replication_lag_bytes
       # (default 10 MB) behind its primary, or a write has been missing on it for more than limits.replication_lag_seconds (default
-      # 30 s). Or it lacks most keys.
+      # 30 s). Or it lacks most keys. After a sync, the seconds do not count if the lag will be gone within five minutes, and no
+      # client reads from the replica.
       # Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.
       # Hold: 1m, unless checks.replication_lag.hold is set.
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.
@@ -466,7 +457,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="replicas_missing"} is 1. A primary has fewer connected replicas than
       # expect.replicas_per_primary in the configuration of the exporter. Without that key, the exporter expects one replica for
-      # each primary, unless the cluster has no replicas at all.
+      # each primary, unless the cluster has no replicas at all. Replicas that have failed stay missing after CLUSTER FORGET, until
+      # others join or that key is 0.
       # Default limits: expect (not set).
       # Hold: 5m, unless checks.replicas_missing.hold is set.
       # Metrics: rediscluster_node_connected_replicas.
@@ -541,6 +533,20 @@ groups:
         labels: { check: node_unreachable }
         annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", <<: *shared }
 
+      # Condition: rediscluster_check_firing{check="partitioned"} is 1, and rediscluster_partitions is above 1. The nodes form
+      # groups that flag each other as PFAIL or FAIL. The exporter itself reaches all of these groups.
+      # Default limits: none to configure.
+      # Hold: 1m, unless checks.partitioned.hold is set.
+      # Metrics: rediscluster_partitions.
+      - alert: RedisClusterPartitioned
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="partitioned"}[40s])
+            or last_over_time((1*rediscluster_alert{check="partitioned"} or 0*last_over_time(rediscluster_alert{check="partitioned"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="partitioned"} == 0)[10m:15s])
+            or ALERTS{check="partitioned"} and on (redis_cluster) ALERTS{check=~"split_brain|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="partitioned"} == 0) == 1
+        labels: { check: partitioned }
+        annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
+
       # Condition: rediscluster_check_firing{check="node_suspected"} is 1. A node replies to the exporter on its client port, but
       # its cluster bus does not work. Other nodes flag it as PFAIL or FAIL, or they have no link to it.
       # Default limits: none to configure.
@@ -601,7 +607,8 @@ groups:
       # to reply to the exporter. The alert has five possible reasons:
       # - A node with clients stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and
       #   node_stalled has their fixes.
-      # - Many replies are much slower than usual for this node.
+      # - Many replies are much slower than usual for this node. If most nodes are slow and their requests have fallen, suspect the
+      #   network.
       # - Bursts of traffic fill its network link.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.
@@ -638,7 +645,7 @@ groups:
       # shard has fallen by at least 5 percentage points. The hit rate is the share of reads that find their key, on the primary and
       # on its replicas. A fall of less than 10 points counts only if it causes a quarter more misses.
       # In a mass eviction, a primary evicts a quarter of its keys within two minutes. The finding then stays until the hit rate is
-      # back, even if the evictions end. After six hours, the lower hit rate counts as usual.
+      # back, even if the evictions end. After a week, the lower hit rate counts as usual.
       # Default limits: none to configure.
       # Hold: 15m, unless checks.eviction_pressure.hold is set.
       # Metrics: rediscluster_node_keys_evicted_total, rediscluster_node_keyspace_misses_total.
@@ -735,8 +742,9 @@ groups:
         annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="redirect_storm"} is 1. A node sends more MOVED and ASK replies per second than
-      # limits.redirects_per_second (default 100). Redirects just after a failover, and the ASK replies of a running migration, do
-      # not count. If clients do not follow the redirects, requests_failing reports that.
+      # limits.redirects_per_second (default 100). Redirects do not count just after the node's own shard has failed over or lost
+      # slots. Neither do the ASK replies of a running migration. If clients do not follow the redirects, requests_failing reports
+      # that.
       # Default limits: redirects_per_second 100.
       # Hold: 5m, unless checks.redirect_storm.hold is set.
       # Metrics: rediscluster_node_errors_total.
@@ -781,10 +789,13 @@ groups:
         labels: { check: clients_near_limit }
         annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
 
-      # Condition: Each link of the cluster bus has a send buffer, which the server setting cluster-link-sendbuf-limit limits (from
-      # 7.0 on). rediscluster_check_firing{check="bus_links_saturated"} is 1 in two cases:
-      # - A send buffer is fuller than limits.bus_link_buffer_ratio (default 0.8) of that limit.
-      # - The node has closed links because their buffers exceeded the limit.
+      # Condition: Each link of the cluster bus has a send buffer. The server setting cluster-link-sendbuf-limit can limit it (from
+      # 7.0 on), and by default does not. rediscluster_check_firing{check="bus_links_saturated"} is 1 in these cases:
+      # - The node closes links because their buffers exceed the limit.
+      # - Its pings to a working node have been late for 20 seconds, while it sends other messages.
+      # - A send buffer is fuller than limits.bus_link_buffer_ratio (default 0.8) of the limit.
+      # - Its send buffers have grown for 30 seconds.
+      # Messages that wait for a frozen or failed node do not count.
       # Default limits: bus_link_buffer_ratio 0.8.
       # Hold: 5m, unless checks.bus_links_saturated.hold is set.
       # Metrics: rediscluster_node_bus_send_buffer_used_max_bytes.
@@ -793,7 +804,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="bus_links_saturated"}[40s])
             or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="bus_links_saturated"})[10m:15s])) == 1
         labels: { check: bus_links_saturated }
-        annotations: { summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.", <<: *shared }
+        annotations: { summary: "Cluster bus saturated: messages between nodes wait in send buffers, or get lost.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="config_drift"} is 1 when nodes have different values for a setting that affects
       # failover, memory, replication or persistence. It is also 1 when an emergency value has stayed after its outage. That is a
@@ -852,7 +863,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="slots_interrupted"} is 1. The same slots have had five short gaps in the last
       # hour. A gap is a time in which no node serves the slots. The check also fires if three manual failovers in ten minutes have
-      # paused writes and timed out.
+      # paused writes and timed out. Or a shard has had five handovers in a row, each within three minutes of the one before. Each
+      # restart in the shard excuses two.
       # Default limits: none to configure.
       # Hold: 0s, unless checks.slots_interrupted.hold is set.
       # Metrics: rediscluster_slots_unserved_seconds_total.
@@ -866,7 +878,8 @@ groups:
         annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="hostname_unresolved"} is 1 when nodes redirect clients to host names that the
-      # exporter cannot resolve. The alert fires only if the exporter could follow the redirects to these nodes before.
+      # exporter cannot resolve. The alert fires only if the exporter could follow the redirects to these nodes before, or resolves
+      # another name in the same domain.
       # Default limits: none to configure.
       # Hold: 2m, unless checks.hostname_unresolved.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -905,10 +918,10 @@ groups:
         labels: { check: full_within_hours }
         annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="keys_flushed"} is 1 when all of these conditions are true:
+      # Condition: rediscluster_check_firing{check="keys_flushed"} is 1 in two cases:
       # - FLUSHALL or FLUSHDB has removed most keys of a primary within the last limits.flush_recent_seconds (default 15 minutes).
-      # - Most of the removed keys had no TTL.
-      # - The primary is not a cache: its maxmemory-policy is not allkeys-*.
+      # - A shard has lost data, and its maxmemory-policy allows eviction. If the data is no cache, follow data_lost.
+      # Keys that expire within ten minutes do not count. Neither do evictable keys of a node that evicts or is nearly full.
       # The exporter cannot see a flush that happened before it began to watch the cluster.
       # Default limits: flush_recent_seconds 15m.
       # Hold: 10s, unless checks.keys_flushed.hold is set.
@@ -918,7 +931,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="keys_flushed"}[40s])
             or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="keys_flushed"})[10m:15s])) == 1
         labels: { check: keys_flushed }
-        annotations: { summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.", <<: *shared }
+        annotations: { summary: "Keys flushed or lost: a flush has emptied a primary, or a shard that may be a cache has lost data.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_saturated"} is 1. The main thread of a node is busy almost all of the time:
       # rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). The alert names the command or activity that takes

@@ -340,7 +340,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterBusLinksSaturated, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterBusLinksSaturated, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: bus_links_saturated, priority: P2, severity: warning },
-          exp_annotations: { summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.", description: "orders: About bus_links_saturated.", headline: H., finding: F., first_step: S., worst: "true",
+          exp_annotations: { summary: "Cluster bus saturated: messages between nodes wait in send buffers, or get lost.", description: "orders: About bus_links_saturated.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/bus_links_saturated", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterConfigDrift, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterConfigDrift, exp_alerts: [{
@@ -395,7 +395,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterKeysFlushed, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterKeysFlushed, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: keys_flushed, priority: P2, severity: warning },
-          exp_annotations: { summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.", description: "orders: About keys_flushed.", headline: H., finding: F., first_step: S., worst: "true",
+          exp_annotations: { summary: "Keys flushed or lost: a flush has emptied a primary, or a shard that may be a cache has lost data.", description: "orders: About keys_flushed.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/keys_flushed", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterNodeSaturated, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterNodeSaturated, exp_alerts: [{
