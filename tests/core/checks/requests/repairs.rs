@@ -61,3 +61,14 @@ fn atomic_import_adds_no_requests_and_hides_none() {
         assert_eq!(count_requests_around(&import, 6), count_requests_around(&[], 6), "{field}");
     }
 }
+
+#[test]
+fn few_redirected_copies_excuse_no_redirects_of_applications() {
+    let mut traffic = Traffic::with_past(&[]);
+    traffic.poll_shards(&USUAL, &USUAL, 10);
+    let load = usual_and(&[Rejected("restore", "MOVED", 50.0), Rejected("get", "MOVED", 190.0)]);
+
+    let polls = traffic.poll_shards(&load, &USUAL, 20);
+
+    assert_eq!(polls[19].findings("redirect_storm").len(), 1);
+}
