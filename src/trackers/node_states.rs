@@ -192,6 +192,7 @@ impl NodeStateTracker {
             node.work.update(view, member, facts);
             node.update_lost_writes(view, member);
             node.update_replication(view, member);
+            node.sync_progress = node.sync.update(view, member, facts.previous.view.is_none());
             node.has_old_address = update_own_address(&mut node.own_address, member);
             node.keys = StoredSaveTimes::default();
             node.memory.update(member, view.polled_at);
@@ -292,7 +293,6 @@ impl NodeState {
 
     fn update_replication(&mut self, view: &ClusterView, member: &Member) {
         self.unstable_link = self.link.update(view, member);
-        self.sync_progress = self.sync.update(view, member);
 
         if view.primary_of(member).is_none_or(|primary| primary.is_replicated_by(member)) {
             self.lacks_keys = find_missing_keys(view, member).is_some();

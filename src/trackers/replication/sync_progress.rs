@@ -67,15 +67,18 @@ struct RunningPhase {
 /// The full sync of one replica.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SyncHistory {
-    was_observed: bool,
     running: Option<RunningPhase>,
 }
 
 impl SyncHistory {
     /// Adds a poll. Returns `None` if the node is in no full sync, or if the polls show neither progress nor a stall yet.
-    pub(crate) fn update(&mut self, view: &ClusterView, member: &Member) -> Option<SyncProgress> {
+    pub(crate) fn update(
+        &mut self,
+        view: &ClusterView,
+        member: &Member,
+        is_first_poll: bool,
+    ) -> Option<SyncProgress> {
         member.replication()?;
-        let was_observed = std::mem::replace(&mut self.was_observed, true);
         if member.link().is_none_or(|link| link.up) {
             self.running = None;
             return None;
@@ -95,7 +98,8 @@ impl SyncHistory {
         let mut running = match self.running.take() {
             Some(running) if running.is_continued_by(&work) => running,
             earlier => {
-                let is_step_forward = was_observed && earlier.is_none_or(|it| it.phase < work.phase);
+                // In the first poll, a phase can have any age.
+                let is_step_forward = !is_first_poll && earlier.is_none_or(|it| it.phase < work.phase);
                 let has_advanced = is_step_forward && work.reported_pause <= work.max_pause;
                 RunningPhase { phase: work.phase, values: VecDeque::new(), has_advanced }
             }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use super::stream::{IDLE, LAG, Stream};
 use crate::checks::load::workload::Work::{self, Calls, Counter};
 use crate::checks::load::workload::with;
+use crate::checks::polls::{healthy, poll_twice};
 use crate::common::scenario::CheckedPoll;
 use crate::common::simulated_cluster::{Cluster, Link};
 
@@ -87,6 +88,14 @@ fn full_sync_that_will_end_soon_is_quiet_in_every_phase() {
 
         assert!(polls[1..].iter().all(|poll| poll.is_clear(LINK)), "{name}");
     }
+}
+
+#[test]
+fn new_replica_may_be_in_its_full_sync_when_it_is_first_seen() {
+    let saving = save(healthy().join_replica("x1", "m1").link("x1", Link::Syncing), 0);
+
+    assert!(poll_twice(&healthy(), &saving).is_clear(LINK));
+    assert_eq!(poll_twice(&saving, &saving).findings(LINK).len(), 1, "the child may have hung for long");
 }
 
 #[test]
