@@ -16,7 +16,9 @@ pub(super) mod replicas_missing;
 pub(super) mod too_few_primaries;
 
 pub(super) use failover_progress::is_failover_under_way;
-pub(super) use handover_series::{HandoverSeries, is_paused_by_series, list_current_series};
+pub(super) use handover_series::{
+    HandoverSeries, is_paused_by_series, list_current_series, list_handover_series,
+};
 pub(super) use promotion::{
     Candidates, describe_incompatible_versions, group_candidates, has_missed_writes, replicas_for_handover,
 };

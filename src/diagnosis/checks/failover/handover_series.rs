@@ -24,6 +24,10 @@ const MIN_ROLE_CHANGES: usize = 2;
 /// Longest time between two requests of a series.
 const MAX_PAUSE: Duration = minutes(3);
 
+/// A series has stopped when so many of its requests are missing, but not sooner than this time after the last one.
+const MISSING_REQUESTS: u32 = 3;
+const MIN_TIME_TO_END: Duration = seconds(30);
+
 /// Longest time for which one request pauses the writes.
 const MAX_HANDOVER_TIME: Duration = seconds(10);
 
@@ -37,6 +41,12 @@ pub(in crate::checks) struct HandoverSeries<'a> {
 }
 
 impl HandoverSeries<'_> {
+    /// The time without a request after which the series counts as stopped: 30 s for one request every 4 s, 3 min for one a minute.
+    fn find_time_to_end(&self) -> Duration {
+        let usual_pause = self.last_at.duration_since(self.first_at).div_f64(self.requests as f64 - 1.0);
+        (usual_pause * MISSING_REQUESTS).clamp(MIN_TIME_TO_END, MAX_PAUSE)
+    }
+
     /// Whether a failover is one of these handovers. The roles can change one poll after their request.
     pub(super) fn contains(&self, failover: &Failover, interval: Duration) -> bool {
         let has_kept_replying = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
@@ -45,10 +55,10 @@ impl HandoverSeries<'_> {
     }
 }
 
-/// The series to which a further request would still belong.
+/// The series whose requests still go on.
 pub(in crate::checks) fn list_current_series<'a>(context: &Context<'a>) -> Vec<HandoverSeries<'a>> {
     let mut all = list_handover_series(context);
-    all.retain(|series| context.view.polled_at.duration_since(series.last_at) <= MAX_PAUSE);
+    all.retain(|series| context.view.polled_at.duration_since(series.last_at) <= series.find_time_to_end());
     all
 }
 
@@ -69,7 +79,7 @@ pub(in crate::checks) fn is_paused_by_series(context: &Context<'_>, owner: &Memb
 }
 
 /// The series of the last hour, in all shards.
-pub(super) fn list_handover_series<'a>(context: &Context<'a>) -> Vec<HandoverSeries<'a>> {
+pub(in crate::checks) fn list_handover_series<'a>(context: &Context<'a>) -> Vec<HandoverSeries<'a>> {
     let mut by_shard: BTreeMap<&Arc<str>, Vec<&HandoverRequests>> = BTreeMap::new();
     for requests in list_handover_requests(context) {
         if let Some(node) = context.view.member(requests.node) {

@@ -1,7 +1,9 @@
 //! A handover pauses writes for a moment, which is no finding. That ends when handovers form a series, or when three
 //! handovers in ten minutes change no role.
 
-use crate::checks::failover::{HandoverSeries, is_paused_by_series, list_current_series};
+use crate::checks::failover::{
+    HandoverSeries, is_paused_by_series, list_current_series, list_handover_series,
+};
 use crate::checks::framework::remembered::{find_failed_handovers, may_be_older, observed_seconds};
 use crate::checks::prelude::*;
 use rce_cluster::shard::{link_down_reason, replicas_of};
@@ -94,6 +96,13 @@ fn build_series_finding(context: &Context<'_>, owner: &Member, series: &Handover
 
 fn find_timed_out_handovers(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let failed = find_failed_handovers(context, owner.id).filter(|failed| failed.count >= MIN_FAILED)?;
+    // The requests of a series that has stopped were reported with it.
+    let has_them =
+        |series: &HandoverSeries<'_>| *series.shard == owner.shard && series.last_at >= failed.last_at;
+    if list_handover_series(context).iter().any(has_them) {
+        return None;
+    }
+
     let requests = replicas_of(context.view, owner)
         .filter_map(|it| Some((it.cluster_info()?.count_handover_requests(), it)));
     let replica =

@@ -143,11 +143,15 @@ fn pause_that_valkey_reports_in_two_polls_of_a_series_pages() {
 }
 
 #[test]
-fn ended_series_of_handovers_leaves_no_ticket() {
+fn ended_series_of_handovers_leaves_no_finding() {
     let mut shard = Shard::new();
     shard.repeat(6, 1);
+    for _ in 0..4 {
+        shard.request().poll(1);
+    }
 
-    assert_eq!(shard.poll(40).firing(), [""; 0]);
+    assert_eq!(shard.poll(6).firing(), [CHECK]);
+    assert_eq!(shard.poll(1).firing(), [""; 0]);
 }
 
 #[test]
