@@ -192,7 +192,7 @@ impl NodeStateTracker {
             node.work.update(view, member, facts);
             node.update_lost_writes(view, member);
             node.update_replication(view, member);
-            node.sync_progress = node.sync.update(view, member, facts.previous.view.is_none());
+            node.sync_progress = node.sync.update(view, member, facts.previous.view.as_deref());
             node.has_old_address = update_own_address(&mut node.own_address, member);
             node.keys = StoredSaveTimes::default();
             node.memory.update(member, view.polled_at);

@@ -76,7 +76,7 @@ impl SyncHistory {
         &mut self,
         view: &ClusterView,
         member: &Member,
-        is_first_poll: bool,
+        last: Option<&ClusterView>,
     ) -> Option<SyncProgress> {
         member.replication()?;
         if member.link().is_none_or(|link| link.up) {
@@ -98,8 +98,10 @@ impl SyncHistory {
         let mut running = match self.running.take() {
             Some(running) if running.is_continued_by(&work) => running,
             earlier => {
-                // In the first poll, a phase can have any age.
-                let is_step_forward = !is_first_poll && earlier.is_none_or(|it| it.phase < work.phase);
+                let is_step_forward = match earlier {
+                    Some(earlier) => earlier.phase < work.phase,
+                    None => !may_have_missed_start(last, member),
+                };
                 let has_advanced = is_step_forward && work.reported_pause <= work.max_pause;
                 RunningPhase { phase: work.phase, values: VecDeque::new(), has_advanced }
             }
@@ -154,6 +156,12 @@ impl RunningPhase {
         let left = work.total?.saturating_sub(last);
         Some(left as f64 / growth as f64 * last_at.seconds_since(first_at))
     }
+}
+
+/// Whether a phase that this poll is the first to show can have any age: no poll came before, or the replica has missed that poll.
+fn may_have_missed_start(last: Option<&ClusterView>, replica: &Member) -> bool {
+    let Some(last) = last else { return true };
+    last.member(replica.id).is_some_and(|before| before.query_error().is_some())
 }
 
 /// Reads the latest phase that the replies show.
