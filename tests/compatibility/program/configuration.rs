@@ -237,7 +237,7 @@ fn list_key_names(yaml: &str) -> BTreeSet<String> {
 fn changelog_names_each_key_that_the_previous_release_refuses() {
     let (_, going_back) = include_str!("../../../CHANGELOG.md").split_once("\n## Going back\n").unwrap();
     let mut files = Vec::new();
-    for version in released().into_iter().sorted() {
+    for version in released() {
         files.push((version.file_name().unwrap().display().to_string(), read(&version.join("config.yaml"))));
     }
     files.push((

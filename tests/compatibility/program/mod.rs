@@ -48,11 +48,15 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-/// The directory of each released version.
+/// The directory of each released version, oldest first.
 fn released() -> Vec<PathBuf> {
     let entries = fs::read_dir(home()).unwrap().map(|entry| entry.unwrap().path());
-    let versions: Vec<_> = entries.filter(|path| path.is_dir()).collect();
+    let mut versions: Vec<_> = entries.filter(|path| path.is_dir()).collect();
     assert!(!versions.is_empty());
+
+    versions.sort_by_key(|version| {
+        Vec::from_iter(version_number(version).split('.').map(|part| part.parse::<u32>().unwrap()))
+    });
     versions
 }
 

@@ -190,14 +190,20 @@ fn page_names_a_problem_of_its_shard_that_it_mutes_and_does_not_explain() {
 }
 
 #[test]
-fn page_about_a_lost_quorum_states_that_commands_are_refused() {
-    let mut cluster = Cluster::healthy(3, 0);
-    for name in ["m2", "m3"] {
-        cluster = cluster.kill(name).seen_from("m1", name, FailureFlag::Pfail);
+fn page_about_a_lost_quorum_states_that_commands_fail() {
+    let situations = [
+        (2, &["m2"][..], "10.0.0.1:6379 refuses commands."),
+        (3, &["m2", "m3"], "Commands on 100 % of the slots fail."),
+    ];
+    for (shards, dead, harm) in situations {
+        let mut cluster = Cluster::healthy(shards, 0);
+        for name in dead {
+            cluster = cluster.kill(name).seen_from("m1", name, FailureFlag::Pfail);
+        }
+
+        let checked = poll_until(30, |second| refuse_commands(cluster.clone(), "m1", second));
+
+        let text = list_due(&checked, "quorum_lost")[0].text.clone().unwrap();
+        assert!(text.contains(harm), "{text}");
     }
-
-    let checked = poll_until(30, |second| refuse_commands(cluster.clone(), "m1", second));
-
-    let text = list_due(&checked, "quorum_lost")[0].text.clone().unwrap();
-    assert!(text.contains("10.0.0.1:6379 refuses commands."), "{text}");
 }

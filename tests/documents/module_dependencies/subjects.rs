@@ -94,6 +94,7 @@ fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
         "a loose file"
     );
     assert!(list_folders(&["trackers"]).difference(&listed).eq(&[
+        "bus_queues",
         "counters",
         "restarts",
         "rises",
@@ -201,6 +202,7 @@ fn only_checks_quote_the_codes_of_checks() {
 /// Fields of the history that checks may read directly.
 const DIRECT_FIELDS: &[&str] = &[
     // Measured up to the current poll.
+    "bus_queues",
     "clock_offsets",
     "counter_rates",
     "defragmentation",
@@ -215,6 +217,7 @@ const DIRECT_FIELDS: &[&str] = &[
     "migration_statuses",
     "replication_lags",
     "requests",
+    "resident_growth",
     "resolved_names",
     "settled_write_rates",
     "signs",
@@ -240,6 +243,10 @@ const DIRECT_FIELDS: &[&str] = &[
     "state_failures",
     // Without it, a failed node is reported.
     "removed",
+    // Without it, a cluster that has no replicas is taken to be meant so.
+    "with_failed_replicas",
+    // Without it, keys with a TTL are taken to be as large as the others.
+    "sizes_of_keys_with_ttl",
     // Measured up to the last reply of each node. Without it, nothing is confirmed.
     "new_connections",
     // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.

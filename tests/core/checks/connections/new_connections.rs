@@ -177,13 +177,13 @@ fn full_primary_that_rejects_applications_pages_once() {
 }
 
 #[test]
-fn page_does_not_wait_for_the_end_of_the_alert_about_the_limit() {
+fn alert_about_the_limit_ends_with_the_page_and_does_not_delay_it() {
     let mut probed = at_limit("m1");
     assert_eq!(probed.poll(70, 0, 100).is_due("clients_near_limit"), Some(true));
     probed.change(|cluster| cluster.info("m1", "connected_clients", "1"));
     probed.failure = None;
     let later = probed.poll(22, 50, 0);
-    assert_eq!([CHECK, "clients_near_limit"].map(|code| later.is_due(code)), [Some(false), Some(true)]);
+    assert_eq!([CHECK, "clients_near_limit"].map(|code| later.is_due(code)), [Some(false), Some(false)]);
 }
 
 #[test]

@@ -1,9 +1,7 @@
 //! The summary of a group: the worst loss, what is gone, what the cluster has done, and what clients suffer.
 
 use super::nodes::{measure_spread, name_places};
-use crate::checks::impact::{
-    DeadShards, are_clients_served, describe_dead_shards, describe_refusing_primaries,
-};
+use crate::checks::impact::{DeadShards, are_clients_served, describe_dead_shards};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_UNREACHABLE, SLOTS_UNCOVERED};
 use rce_cluster::model::finding::NodeGroup;
@@ -172,10 +170,7 @@ fn describe_clients(
     away: &AwayNodes<'_>,
     impact: Option<&[Impact]>,
 ) -> Option<String> {
-    // The impact is unknown while only a minority replies.
-    let Some(impact) = impact else { return describe_refusing_primaries(context) };
-
-    let effects = impact.iter().filter(|effect| effect.is_present()).join("; ");
+    let effects = impact?.iter().filter(|effect| effect.is_present()).join("; ");
     if !effects.is_empty() {
         return Some(effects);
     }
@@ -184,7 +179,7 @@ fn describe_clients(
     }
 
     let served =
-        if impact.iter().any(Impact::is_unknown) { "All slots are served" } else { "Clients are served" };
+        if impact?.iter().any(Impact::is_unknown) { "All slots are served" } else { "Clients are served" };
     Some(served.to_owned())
 }
 
