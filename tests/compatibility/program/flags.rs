@@ -21,12 +21,16 @@ fn help(command: &mut Command) -> String {
 /// The commands and flags in a help text, with the values that a flag can have.
 fn facts_of_help(text: &str) -> BTreeSet<String> {
     let (mut facts, mut command, mut flag) = (BTreeSet::new(), String::new(), String::new());
-    for line in text.lines().map(str::trim_start) {
+    for indented in text.lines() {
+        let line = indented.trim_start();
+        // A description can be wrapped before the name of a flag.
+        let is_in_flag_column = (1..=6).contains(&(indented.len() - line.len()));
+
         if let Some(usage) = line.strip_prefix("Usage: ") {
             let words = usage.split(' ').take_while(|word| !word.starts_with(['[', '<']));
             command = words.collect::<Vec<_>>().join(" ");
             facts.insert(command.clone());
-        } else if line.starts_with('-') && !line.starts_with("- ") {
+        } else if is_in_flag_column && line.starts_with('-') && !line.starts_with("- ") {
             let value = if line.contains('<') { " VALUE" } else { "" };
             for name in line.split([',', ' ']).filter(|word| word.starts_with('-')) {
                 flag = format!("{command} {name}");

@@ -97,6 +97,7 @@ fn resets_and_missed_polls_of_a_node_without_a_problem_make_no_check_unknown() {
 fn reset_does_not_hide_the_progress_of_a_full_sync() {
     let syncing = |bytes: &str, commands: &str| {
         let cluster = healthy().link("r1", Link::Syncing).info("r1", "master_sync_total_bytes", "9000");
+        let cluster = cluster.info("r1", "keyspace_hits", "0").info("r1", "keyspace_misses", "0");
         cluster.info("r1", "master_sync_read_bytes", bytes).info("r1", "total_commands_processed", commands)
     };
     let is_clear =
