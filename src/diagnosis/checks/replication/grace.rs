@@ -15,6 +15,9 @@ pub(super) const MAX_SYNC_TIME: Duration = hours(1);
 /// Longest remaining time of a lag. It is short because a failover can promote such a replica, and then loses writes.
 pub(super) const MAX_CATCH_UP_TIME: Duration = minutes(5);
 
+/// Time after a failover in which the rates of the old primary can still have the requests that it served as the primary.
+const TIME_OF_OLD_RATES: Duration = minutes(1);
+
 /// The sentence for a finding about a replica with readers.
 pub(super) const READS_ARE_OLD: &str = "Clients read from this replica, and get old values.";
 
@@ -30,6 +33,14 @@ pub(super) fn has_grace(context: &Context<'_>, replica: &Member, pace: Pace, max
 
 /// Whether applications have read from a replica lately.
 pub(super) fn has_readers(context: &Context<'_>, replica: &Member) -> bool {
+    let now = context.view.polled_at;
+    let mut failovers = context.history.failovers.iter();
+    if failovers
+        .any(|it| it.old_primary == replica.label && now.duration_since(it.seen_at) < TIME_OF_OLD_RATES)
+    {
+        return false;
+    }
+
     let requests = context.view.index_of(replica.id).and_then(|index| context.history.requests.get(index));
     requests.is_some_and(|requests| serves_clients(replica, requests))
 }

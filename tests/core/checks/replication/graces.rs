@@ -151,6 +151,22 @@ fn replica_with_readers_is_reported_during_a_full_sync_that_makes_progress() {
 }
 
 #[test]
+fn requests_from_before_a_failover_are_no_readers_of_the_old_primary() {
+    let mut stream = Stream::new();
+    stream.change(|it| it.promote("r1"));
+    stream.work = with(&IDLE, &READS);
+    stream.poll([0, 0, 0], 20);
+
+    stream.work = with(&IDLE, &[]);
+    stream.change(|it| it.promote("m1").link("r1", Link::Syncing).info("m1", "used_memory", "100000000"));
+    let polls = poll_sync(&mut stream, 0..20, |it, poll| send_file(it, 10 * poll));
+
+    for checked in polls {
+        assert_eq!(checked.findings(LINK), []);
+    }
+}
+
+#[test]
 fn child_that_writes_large_keys_may_report_rarely() {
     let save_large_keys = |cluster, _| {
         save(cluster, 0).info("m1", "current_save_keys_total", "500").info("m1", "used_memory", "300000000")
