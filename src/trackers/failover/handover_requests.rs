@@ -2,15 +2,18 @@
 //! are repeated.
 //!
 //! The roles cannot count handovers, because a handover and a handover back between two polls leave them as they were.
+//! But `CLUSTER FAILOVER FORCE` and `TAKEOVER` send no request, so each change of the roles without a failure counts as one.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::handovers::FAIL_MESSAGES;
 use crate::previous_poll::PreviousPoll;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
 /// How long a request is kept, in seconds.
@@ -51,6 +54,9 @@ impl HandoverRequestTracker {
             let Some((count, seconds)) = previous.growth(node.index, node.snapshot, read_requests) else {
                 continue;
             };
+
+            let is_forced = count == 0 && self.is_forced_out(view, previous, node);
+            let count = count.max(u64::from(is_forced));
             if count == 0 || seconds > MAX_UNOBSERVED {
                 continue;
             }
@@ -73,8 +79,37 @@ impl HandoverRequestTracker {
         }
         Arc::clone(&self.requests)
     }
+
+    /// Whether a replica has taken over from this node since the previous poll, without a failure and without a request.
+    fn is_forced_out(&self, view: &ClusterView, previous: &PreviousPoll, node: Node<'_>) -> bool {
+        let member = node.member;
+        let Some(successor) = member.primary else { return false };
+        let Some(last) = &previous.view else { return false };
+        let Some(before) = last.member(member.id) else { return false };
+        if !before.owns_slots() || !before.is_up() || before.flagged_by > 0 {
+            return false;
+        }
+        if last.member(successor).is_none_or(|replica| replica.primary != Some(member.id)) {
+            return false;
+        }
+
+        // The roles can change one poll after their request.
+        let mut latest = self.requests.iter().rev().take_while(|requests| requests.seen_at >= last.polled_at);
+        if latest.any(|requests| requests.node == member.id && !requests.has_changed_roles) {
+            return false;
+        }
+
+        let has_new_failure = |peer: Node<'_>| {
+            previous.growth(peer.index, peer.snapshot, read_fail_messages).is_some_and(|(count, _)| count > 0)
+        };
+        !view.replying_nodes().any(has_new_failure)
+    }
 }
 
 fn read_requests(snapshot: &NodeSnapshot) -> Option<u64> {
     Some(snapshot.cluster_info.as_ref().ok()?.count_received_handover_requests())
+}
+
+fn read_fail_messages(snapshot: &NodeSnapshot) -> Option<u64> {
+    Some(snapshot.cluster_info.as_ref().ok()?.sum_lines(&FAIL_MESSAGES))
 }

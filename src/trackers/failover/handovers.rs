@@ -24,7 +24,8 @@ const MAX_REQUEST_AGE: f64 = 2.5;
 const MAX_WAIT: f64 = 2.5;
 
 /// The messages that announce a failed node. Every automatic failover follows one of them.
-const FAIL_MESSAGES: [&str; 2] = ["cluster_stats_messages_fail_sent", "cluster_stats_messages_fail_received"];
+pub(super) const FAIL_MESSAGES: [&str; 2] =
+    ["cluster_stats_messages_fail_sent", "cluster_stats_messages_fail_received"];
 
 /// The counters of a node at one reply.
 #[derive(Clone, Copy, Debug)]

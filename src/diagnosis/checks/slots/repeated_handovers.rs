@@ -72,11 +72,14 @@ fn build_series_finding(context: &Context<'_>, owner: &Member, series: &Handover
     let since = context.view.format_time(series.first_at);
     let headline =
         format!("{} handovers were requested since {since} in the shard of {owner}.", series.requests);
-    let details = "Something keeps sending CLUSTER FAILOVER. Each request pauses the writes of the shard, for seconds if it fails.";
+    let details = "Something keeps sending CLUSTER FAILOVER. Each request pauses the writes of the shard, for seconds if it fails. \
+                   A forced one can lose writes.";
 
     let nodes = context.nodes_of_shard(owner).into_iter().map(|node| node.member);
-    let asked =
-        nodes.filter(|node| node.cluster_info().is_some_and(|info| info.count_handover_requests() > 0));
+    let asked = nodes.filter(|node| {
+        let has_requested = node.cluster_info().is_some_and(|info| info.count_handover_requests() > 0);
+        has_requested || node.count_calls(&["cluster|failover"]) > 0
+    });
     let finding = Finding::new(Subject::shard(&owner.shard), headline)
         .with_details(details)
         .in_situation("handovers_repeat")

@@ -60,7 +60,11 @@ impl Shard {
     }
 
     fn hand_over(&mut self) -> &mut Self {
-        self.request();
+        self.request().swap_roles()
+    }
+
+    /// Promotes the replica without a request, as `CLUSTER FAILOVER FORCE` and an automatic failover do.
+    fn swap_roles(&mut self) -> &mut Self {
         self.cluster = self.cluster.clone().promote(self.replica);
         std::mem::swap(&mut self.primary, &mut self.replica);
         self
@@ -88,6 +92,43 @@ fn fifth_handover_in_a_row_is_the_only_finding() {
         let summary = &checked.finding(CHECK).summary;
         assert!(summary.starts_with("5 handovers were requested since"), "{summary}");
         checked.assert_steps(CHECK, &["Stop the operator", "Look for that program"]);
+    }
+}
+
+#[test]
+fn forced_failovers_are_a_series() {
+    let mut shard = Shard::new();
+    for _ in 0..4 {
+        assert!(shard.swap_roles().poll(1).is_clear(CHECK));
+    }
+
+    let checked = shard.swap_roles().poll(1);
+
+    assert_eq!(checked.firing(), [CHECK]);
+}
+
+#[test]
+fn failovers_after_failures_are_no_series() {
+    let mut shard = Shard::new();
+
+    for failures in 1..=6 {
+        let count = failures.to_string();
+        shard.cluster = shard.cluster.clone().cluster_info("m2", "cluster_stats_messages_fail_sent", &count);
+        let checked = shard.swap_roles().poll(1);
+
+        assert!(checked.is_clear(CHECK));
+    }
+}
+
+#[test]
+fn handover_whose_roles_change_in_the_next_poll_counts_once() {
+    let mut shard = Shard::new();
+
+    for _ in 0..4 {
+        shard.request().poll(1);
+        let checked = shard.swap_roles().poll(1);
+
+        assert!(checked.is_clear(CHECK));
     }
 }
 
