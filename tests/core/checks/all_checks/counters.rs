@@ -100,10 +100,14 @@ fn reset_does_not_hide_the_progress_of_a_full_sync() {
         let cluster = cluster.info("r1", "keyspace_hits", "0").info("r1", "keyspace_misses", "0");
         cluster.info("r1", "master_sync_read_bytes", bytes).info("r1", "total_commands_processed", commands)
     };
-    let is_clear =
-        |last| poll_all(&[syncing("500", "895"), syncing("1000", "900"), last]).is_clear("replica_link_down");
-    assert!(is_clear(syncing("2000", "5")));
-    assert!(!is_clear(syncing("1000", "905")));
+    let poll_after_reset = |bytes: [&str; 3]| {
+        let mut polls = vec![syncing("500", "895"), syncing("1000", "900")];
+        polls.extend([syncing(bytes[0], "5"), syncing(bytes[1], "10"), syncing(bytes[2], "15")]);
+        poll_all(&polls)
+    };
+
+    assert!(poll_after_reset(["2000", "2000", "2000"]).is_clear("replica_link_down"));
+    assert!(!poll_after_reset(["1000", "1000", "1000"]).is_clear("replica_link_down"));
 }
 
 #[test]
