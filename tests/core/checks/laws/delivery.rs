@@ -316,6 +316,23 @@ fn symptom_that_returns_for_a_moment_after_its_cause_sends_no_message() {
 }
 
 #[test]
+fn shard_that_recovers_later_than_the_cluster_pages_only_after_a_hold_of_its_own() {
+    for (end, expected) in [(340, &["slots_uncovered"][..]), (400, &["commands_refused", "slots_uncovered"])]
+    {
+        let everywhere = Problem { shard: String::new(), ..Problem::new("commands_refused", 1, 1, 10..300) };
+        let problems = vec![
+            Problem::new("slots_uncovered", 1, 1, 10..300),
+            everywhere,
+            Problem::new("commands_refused", 2, 1, 300..end),
+        ];
+
+        let night = Night::play(problems);
+
+        assert_eq!(night.list_messages(), expected);
+    }
+}
+
+#[test]
 fn ended_resync_loop_mutes_no_lag_and_is_not_sent_again() {
     let resync_loop = Problem::new("resync_loop", 1, 1, 10..100);
     let lag = Problem::new("replication_lag", 1, 2, 50..400);
