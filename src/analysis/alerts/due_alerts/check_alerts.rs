@@ -85,8 +85,8 @@ pub(super) struct CheckAlerts {
 /// Why an alert does not begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HeldBack {
-    /// The alert of its cause reports the problem.
-    CauseIsDue,
+    /// The alert of its cause reports the problem. The code is that of the cause, if the finding has named one.
+    CauseIsDue(Option<&'static str>),
     /// The hold of its cause is almost over. The alert has waited for that since this time.
     WaitsSince(MonotonicTime),
 }

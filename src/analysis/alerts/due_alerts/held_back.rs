@@ -9,7 +9,7 @@ use super::places::Places;
 use crate::alerts::alert::AlertPlace;
 use crate::alerts::lasting::Hold;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{AlertLabels, Check, CheckResult, find_check, list_inhibiting_checks};
 
@@ -41,12 +41,13 @@ pub(super) fn list_places(
         }
 
         let labels = to_labels(result.check, &key);
-        let named_cause = find_named_cause(checks, finding, result.severity);
+        let named_code = finding.caused_by.or_else(|| find_ended_cause(checks, tracked, place, labels));
+        let named_cause = named_code.and_then(|code| find_named_cause(checks, code, result.severity));
         let problem = PresentProblem { times, hold, over_since: finding.over_since };
         let is_reported =
             named_cause.is_some_and(|cause| is_reported_by(checks, cause, labels, problem, now));
         if is_reported || (dead_shards.contains(labels.shard) && may_escape_inhibition(checks, labels)) {
-            held_back.insert(place.clone(), HeldBack::CauseIsDue);
+            held_back.insert(place.clone(), HeldBack::CauseIsDue(named_code));
             continue;
         }
 
@@ -67,9 +68,27 @@ pub(super) fn list_places(
     held_back
 }
 
+/// The cause that has held back an alert so far, if the problem of that cause is gone. A finding stops naming its cause at that
+/// moment, but may need a few more polls to close.
+fn find_ended_cause(
+    checks: &AlertsByCheck,
+    tracked: &CheckAlerts,
+    place: &AlertPlace,
+    labels: AlertLabels<'_>,
+) -> Option<&'static str> {
+    let Some(&HeldBack::CauseIsDue(Some(code))) = tracked.held_back.get(place) else { return None };
+    let cause = find_check(code)?;
+    let of_cause = checks.get(code)?;
+    let severity = of_cause.severity?;
+
+    let mut present = of_cause.problems.iter().filter(|(_, times)| times.present_since().is_some());
+    let is_present = present.any(|(place, _)| place.to_labels(cause, severity).has_same_subject(labels));
+    (!is_present).then_some(code)
+}
+
 /// The check that a finding names as its cause. Alertmanager cannot inhibit by a cause that only some findings of a check have.
-fn find_named_cause(checks: &AlertsByCheck, finding: &Finding, severity: Severity) -> Option<&'static Check> {
-    let cause = find_check(finding.caused_by?)?;
+fn find_named_cause(checks: &AlertsByCheck, code: &str, severity: Severity) -> Option<&'static Check> {
+    let cause = find_check(code)?;
     let is_as_urgent = checks.get(cause.code)?.severity? <= severity;
     let is_in_older_rules = cause.alerting.inhibits.is_empty();
 
@@ -102,7 +121,8 @@ fn is_reported_by(
     }
 
     for (place, why) in &tracked.held_back {
-        if *why == HeldBack::CauseIsDue && place.to_labels(cause, severity).has_same_subject(labels) {
+        if matches!(why, HeldBack::CauseIsDue(_)) && place.to_labels(cause, severity).has_same_subject(labels)
+        {
             return true;
         }
     }

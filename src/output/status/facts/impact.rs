@@ -23,7 +23,7 @@ pub(in crate::status) fn format_impact(result: &PollResult) -> Option<String> {
     (!sentences.is_empty()).then(|| sentences.join("; "))
 }
 
-/// The sentence of an impact on the whole cluster. While requests may time out, it says that the share is a lower limit.
+/// The sentence of an impact on the whole cluster. While requests may time out, it states that the share is a lower limit.
 fn describe_impact(result: &PollResult, impact: &Impact) -> String {
     let is_partial =
         impact.effect == Effect::CommandsFail && impact.commands_ratio().is_some_and(|it| it < 1.0);

@@ -54,7 +54,7 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     })
 }
 
-/// One line for each fault, and one that says what to do.
+/// One line for each fault, and one with what to do.
 fn list_refusals(paste: &PasteResult) -> Vec<String> {
     let mut list = Vec::from_iter(paste.refusals.iter().map(ToString::to_string));
     if !list.is_empty() {

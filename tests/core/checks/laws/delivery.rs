@@ -333,6 +333,23 @@ fn shard_that_recovers_later_than_the_cluster_pages_only_after_a_hold_of_its_own
 }
 
 #[test]
+fn symptom_that_names_its_cause_gets_the_time_to_recover_when_that_cause_ends() {
+    for (end, expected) in [(320, &["replication_lag"][..]), (400, &["node_unreachable", "replication_lag"])]
+    {
+        let unreachable = Problem::new("node_unreachable", 1, 2, 10..300);
+        let problems = vec![
+            Problem::new("replication_lag", 1, 2, 10..300),
+            Problem { named_cause: Some("replication_lag"), ..unreachable },
+            Problem::new("node_unreachable", 1, 2, 300..end),
+        ];
+
+        let night = Night::play(problems);
+
+        assert_eq!(night.list_messages(), expected);
+    }
+}
+
+#[test]
 fn ended_resync_loop_mutes_no_lag_and_is_not_sent_again() {
     let resync_loop = Problem::new("resync_loop", 1, 1, 10..100);
     let lag = Problem::new("replication_lag", 1, 2, 50..400);
