@@ -22,9 +22,8 @@ groups:
     interval: 15s
     rules:
 
-      # Condition: rediscluster_check_firing{check="cluster_unreachable"} is 1, and rediscluster_up is 0, when no node of the
-      # cluster replies to the exporter. rediscluster_node_ask_error{error} shows the kind of error for each node. The check also
-      # fires if most nodes do not reply, and the others report neither their node table nor a working cluster.
+      # Condition: rediscluster_check_firing{check="cluster_unreachable"} is 1, and rediscluster_up is 0, when no node replies to
+      # the exporter, or only a few incompletely. rediscluster_node_ask_error{error} shows the kind of error for each node.
       # The alert has the label together if at least three, and at least half, of the exporter's clusters are unreachable. The
       # network of the exporter is then a probable cause.
       # If the nodes only reject the login of the exporter, or the exporter does not trust their certificates, view_incomplete fires
