@@ -1,12 +1,12 @@
 //! Scenarios in which a shard lacks a replica that could take over.
 
-use super::faults::{in_memory, repeat, without_failover};
+use super::faults::{in_memory, primaries, repeat, without_failover};
 use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::Stage;
 use super::{Outcome, Scenario};
 use crate::campaign::bus::BusRelays;
 use crate::campaign::load::write_bytes;
-use crate::common::real_servers::set;
+use crate::common::real_servers::{set, signal};
 
 pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("failover_not_ready failover_is_disabled", |name| {
@@ -115,6 +115,26 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.start_new_server();
         stage.finish()
     }),
+    Scenario("replicas_missing replicas_were_forgotten", |name| {
+        let mut stage = Stage::new(name, primaries());
+        // Only the history shows that the cluster had a replica.
+        stage.serves_old_connections = true;
+        let replica = stage.add_replica();
+        let id = stage.id(&replica);
+
+        stage.cluster.kill(&replica);
+        stage.wait_for("the replica has failed", || stage.has_summary("Failed replica"));
+        stage.forget(&id);
+
+        stage.start_new_server();
+        stage.follow_all();
+        stage.wait_for("the finding ends", || !stage.is_firing());
+
+        // Once the first shard has a replica, the other two lack one.
+        stage.remaining_checks = &["replicas_missing"];
+        stage.finish()
+    }),
+    Scenario("replica_link_down sync_hangs", hang_sync),
     Scenario("replicas_missing spare_replica", |name| {
         let stage = Stage::new(name, in_memory().conf("cluster-allow-replica-migration no"));
         stage.change(&stage.replica, &format!("CLUSTER REPLICATE {}", stage.id(&stage.node(1))));
@@ -245,5 +265,24 @@ fn freeze_replica(name: &'static str, bytes: usize) -> Outcome {
     stage.serves_old_connections = true;
     stage.cluster.stop(&stage.replica);
     write_bytes(&stage.primary, bytes, 500);
+    stage.finish()
+}
+
+/// The child process that writes the keys for a full sync is stopped.
+fn hang_sync(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, without_failover().conf("repl-diskless-sync no"));
+    stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 1000000");
+    stage.cluster.kill(&stage.replica);
+    // With the file of its first sync, it would need no full one.
+    drop(std::fs::remove_file(stage.cluster.file(&stage.replica, "dump.rdb")));
+    stage.cluster.start(&stage.replica);
+    stage.await_reply(&stage.primary, "INFO persistence", "rdb_bgsave_in_progress:1");
+    stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 0");
+
+    let server = stage.cluster.pid(&stage.primary);
+    let child = std::fs::read_to_string(format!("/proc/{server}/task/{server}/children")).expect("a child");
+    signal(child.trim().parse().expect("one process"), "STOP");
+
+    stage.fill_in("PID", child.trim());
     stage.finish()
 }
