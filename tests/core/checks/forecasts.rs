@@ -138,6 +138,30 @@ fn growth_that_fills_nothing_has_no_forecast() {
 }
 
 #[test]
+fn policy_that_finds_no_key_to_evict_hides_no_forecast() {
+    let checked = watch(30, |cluster, at| {
+        let without_ttl = set(leak(cluster, at), "db0", "keys=6000,expires=0,avg_ttl=0");
+        set(without_ttl, "maxmemory_policy", "volatile-lru")
+    });
+
+    assert_summary(&checked, HOURS, "Memory of 10.0.0.1:6379 full in");
+}
+
+#[test]
+fn growth_that_goes_on_after_a_jump_has_a_forecast() {
+    let checked = watch(45, |cluster, at| leak(cluster, if at > 10 { at + 20 } else { at }));
+
+    assert_summary(&checked, HOURS, "Memory of 10.0.0.1:6379 full in");
+}
+
+#[test]
+fn growth_that_goes_on_after_a_reshard_has_a_forecast() {
+    let checked = watch(45, |cluster, at| leak(cluster, at).assign("m1", 8192..=8192 + at.min(10) as u16));
+
+    assert_summary(&checked, HOURS, "Memory of 10.0.0.1:6379 full in");
+}
+
+#[test]
 fn connections_hosts_and_certificates_are_urgent_too() {
     let clients =
         watch(30, |cluster, at| cluster.info("r2", "connected_clients", &(6000 + 50 * at).to_string()));

@@ -132,6 +132,13 @@ fn only_a_successful_flush_of_a_primary_with_keys_counts() {
 }
 
 #[test]
+fn flush_of_a_primary_that_has_given_away_only_some_slots_counts() {
+    let partly_drained = flushed(healthy(), &SHARD, "flushall", 0).assign("m2", 0..=99);
+
+    assert_eq!(judge(&healthy(), &partly_drained), (vec![1000], true));
+}
+
+#[test]
 fn refill_does_not_hide_a_flush() {
     assert_eq!(judge(&healthy(), &flushed(healthy(), &SHARD, "flushdb", 1200)), (vec![1000], true));
 }
@@ -200,6 +207,17 @@ fn flush_after_a_data_loss_is_left_to_that_check() {
     let (mut timeline, _) = poll_change(&healthy(), &lost);
     let checked = timeline.poll(&flushed(lost, &SHARD, "flushall", 0), 1);
     assert_eq!((events(&checked), checked.firing_of(&[CODE, "data_lost"])), (vec![10], vec!["data_lost"]));
+}
+
+#[test]
+fn data_loss_of_one_shard_excuses_no_flush_of_another() {
+    let lost = restarted(with_keys(healthy(), &["r1"], 10), "m1", 10);
+    let (mut timeline, _) = poll_change(&healthy(), &lost);
+
+    let checked = timeline.poll(&flushed(lost, &["m2", "r2"], "flushall", 0), 1);
+
+    assert_eq!(checked.findings("data_lost").len(), 1);
+    assert_eq!(checked.finding(CODE).subject.to_string(), "10.0.0.2:6379");
 }
 
 #[test]

@@ -32,6 +32,15 @@ fn ready_replica_hides_neither_the_link_nor_the_lag_of_another() {
 }
 
 #[test]
+fn second_replica_is_no_failover_candidate_unless_it_is_ready() {
+    let one_down = Cluster::healthy(3, 2).link("r1_1", Link::Down { seconds: 300 });
+    let other_barred = one_down.clone().everywhere("r1_2", |row| row.nofailover = true);
+
+    assert!(poll_once(&one_down).is_clear("failover_not_ready"));
+    assert_eq!(poll_once(&other_barred).findings("failover_not_ready").len(), 1);
+}
+
+#[test]
 fn replica_may_follow_the_old_primary_for_one_poll_after_a_handover() {
     let before = Cluster::healthy(3, 2);
     let chained =
