@@ -54,3 +54,28 @@ fn evicted_clients_and_refused_readers_are_reported_while_they_rise() {
         assert!(timeline.poll(&risen, 14).is_clear("clients_rejected"));
     }
 }
+
+#[test]
+fn refusals_of_monitoring_by_a_replica_are_no_rejected_clients() {
+    // The counts are those of the five seconds between two polls.
+    for (case, own_commands, refusals, is_reported) in [
+        ("a health probe in each second", 0, 5, false),
+        ("the commands of the exporter", 40, 40, false),
+        ("readers, and a quiet exporter", 0, 40, true),
+        ("readers next to the exporter", 40, 80, true),
+    ] {
+        let mut timeline = Timeline::new();
+        timeline.poll(&healthy(), 1);
+        timeline.analyzer.add_to_snapshot =
+            Some(Box::new(move |snapshot| snapshot.exporter_commands = own_commands));
+        let refusing = healthy().info("r1", "errorstat_MASTERDOWN", &format!("count={refusals}"));
+
+        let checked = timeline.poll(&refusing, 1);
+
+        if is_reported {
+            assert_eq!(checked.finding("clients_rejected").situation, "replica_has_no_link", "{case}");
+        } else {
+            assert!(checked.is_clear("clients_rejected"), "{case}");
+        }
+    }
+}

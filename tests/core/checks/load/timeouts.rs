@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use rce_cluster::model::node_snapshot::pings::Scope::{EachConnection, Node, OneConnection};
-use redis_cluster_exporter::status::check_report;
+use redis_cluster_exporter::status::{api, check_report};
 use serde_json::{Value as Json, json};
 
 use super::workload::Work::{self, Calls, Counter, Cpu, Lost, Ping, Queued};
 use super::workload::with;
 use super::{USUAL, Workload};
-use crate::checks::incidents::list_incidents;
+use crate::checks::incidents::{list_incidents, to_status};
 use crate::checks::timeline::failed;
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
@@ -34,6 +34,17 @@ fn read_share(checked: CheckedPoll) -> Option<f64> {
 /// The record of the first incident.
 fn find_first_record(checked: &CheckedPoll) -> Json {
     list_incidents(checked).pop().unwrap()
+}
+
+/// The share of failing requests that the status page shows for a shard.
+fn read_shard_share(checked: &CheckedPoll, index: usize) -> Json {
+    let load: Json = serde_json::from_str(&api::render_load(&to_status(checked))).unwrap();
+    load["shards"][index].get("failed_ratio").unwrap().clone()
+}
+
+/// The shares in the chart of the first incident.
+fn list_chart_points(checked: &CheckedPoll) -> Vec<Json> {
+    find_first_record(checked)["chart"]["failed_ratios"].as_array().unwrap().clone()
 }
 
 #[test]
@@ -146,4 +157,38 @@ fn counted_errors_stay_as_a_lower_limit() {
     assert_eq!(record["failed_requests"]["reasons_for_limits"], json!(["timeouts"]));
     assert!(record["summary"].as_str().unwrap().contains("More may have timed out."), "{record}");
     assert_eq!(read_share(checked).map(|share| (share * 100.0).round()), Some(10.0));
+}
+
+#[test]
+fn only_the_shard_with_delays_has_an_unknown_share() {
+    for (name, delay) in DELAYS {
+        let mut workload = Workload::new();
+
+        let during = workload.poll(&with(&USUAL, delay), 10);
+        assert_eq!(read_shard_share(&during, 0), Json::Null, "{name}");
+        assert_eq!(read_shard_share(&during, 1), 0.0, "{name}");
+
+        let after = workload.poll(&with(&USUAL, &[Lost(0)]), 14);
+        assert_eq!(read_shard_share(&after, 0), 0.0, "{name}");
+    }
+}
+
+#[test]
+fn joined_point_of_a_chart_is_zero_only_if_both_halves_are() {
+    // In one of the two cases, the delays begin in the middle of a joined point.
+    for quiet_polls in [30, 31] {
+        let mut workload = Workload::new();
+        workload.cluster = failed(workload.cluster.clone(), "r3");
+        workload.poll(&USUAL, quiet_polls);
+        let fine = list_chart_points(&workload.poll(&with(&USUAL, &LOSS), 6));
+        assert!(fine.contains(&json!(0.0)) && fine.contains(&Json::Null), "{fine:?}");
+
+        // A chart has at most 120 points.
+        let joined = list_chart_points(&workload.poll(&with(&USUAL, &[Lost(0)]), 100));
+
+        for (index, halves) in fine.chunks_exact(2).enumerate() {
+            let expected = if halves.contains(&Json::Null) { Json::Null } else { json!(0.0) };
+            assert_eq!(joined[index], expected, "{halves:?} at {index}");
+        }
+    }
 }

@@ -36,6 +36,45 @@ fn fault_on_the_side_of_the_exporter_is_an_incomplete_view() {
 }
 
 #[test]
+fn wrong_seeds_excuse_an_unreachable_cluster_only_if_they_are_at_least_half() {
+    for (wrong_seeds, expected) in [(3, "view_incomplete"), (2, "cluster_unreachable")] {
+        let mut cluster = on_all(healthy(), Cluster::hide);
+        let mut plain_ports = Vec::new();
+        for name in healthy().names().iter().take(wrong_seeds) {
+            cluster = cluster.silent(name, QueryError::Tls("failed".to_owned()));
+            plain_ports.push(Target::Tcp(cluster.address(name)));
+        }
+
+        let mut timeline = Timeline::new();
+        timeline.analyzer.add_to_snapshot = Some(Box::new(move |snapshot| {
+            if plain_ports.contains(&snapshot.target) {
+                snapshot.error_cause = Some(ErrorCause::PlainPort);
+            }
+        }));
+
+        let checked = timeline.poll(&cluster, 2);
+
+        assert_eq!(checked.firing().first(), Some(&expected), "{wrong_seeds} of 6 seeds are wrong");
+        assert_eq!(checked.is_clear("cluster_unreachable"), expected == "view_incomplete");
+    }
+}
+
+#[test]
+fn dead_cluster_pages_as_soon_as_the_exporter_has_enough_open_files() {
+    let dead = on_all(healthy(), Cluster::hide);
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy(), 1);
+
+    timeline.analyzer.add_to_snapshot =
+        Some(Box::new(|snapshot| snapshot.error_cause = Some(ErrorCause::OutOfFiles)));
+    let without_files = timeline.poll(&dead, 2);
+    assert!(without_files.unknown("cluster_unreachable").starts_with("not all nodes were queried"));
+
+    timeline.analyzer.add_to_snapshot = None;
+    assert_eq!(timeline.poll(&dead, 1).findings("cluster_unreachable").len(), 1);
+}
+
+#[test]
 fn unreachable_cluster_is_told_apart_by_its_error() {
     let unresolved = QueryError::Resolve { host: "redis".to_owned(), text: "no such name".to_owned() };
     for (error, cause, situation) in [

@@ -75,6 +75,18 @@ fn nodes_that_still_load_their_functions_do_not_differ() {
 }
 
 #[test]
+fn primary_that_has_loaded_no_functions_differs() {
+    let cluster = with_functions(healthy(), &["m1", "m2", "r1", "r2"], 1, 1);
+    let mut timeline = Timeline::new();
+    assert!(timeline.poll(&cluster.clone().loading("m3"), 2).is_clear(CODE));
+
+    let loaded = timeline.poll(&cluster, 1);
+
+    assert_eq!(loaded.finding(CODE).situation, "functions_are_missing");
+    assert!(summary(&loaded).contains("no library on 10.0.0.3:6379"), "{}", summary(&loaded));
+}
+
+#[test]
 fn missing_and_older_modules_are_reported() {
     let cluster = with_modules(healthy(), &ALL, &[("bf", 10), ("search", 10)]);
     assert!(analyze(&with_modules(cluster.clone(), &["r1"], &[("search", 10), ("bf", 10)])).is_clear(CODE));
