@@ -2,4 +2,5 @@
 
 mod configured_twice;
 mod identity;
+mod lone_seeds;
 mod nodes;

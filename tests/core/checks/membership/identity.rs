@@ -17,11 +17,11 @@ fn two_clusters() -> (Cluster, Cluster) {
     (Cluster::healthy(3, 1), Cluster::healthy(3, 1).renamed(9))
 }
 
-fn target(cluster: &Cluster, name: &str) -> Target {
+pub(super) fn target(cluster: &Cluster, name: &str) -> Target {
     Target::Tcp(cluster.address(name))
 }
 
-fn seed(target: Target, was_member: bool) -> SeedAddress {
+pub(super) fn seed(target: Target, was_member: bool) -> SeedAddress {
     SeedAddress { target, was_member }
 }
 
@@ -32,7 +32,7 @@ fn replies_of(cluster: &Cluster, names: &[&str]) -> Vec<Replies> {
 }
 
 /// A scenario with these seeds in which the cluster has been polled once.
-fn watch(cluster: &Cluster, seeds: Vec<SeedAddress>) -> Analyzer {
+pub(super) fn watch(cluster: &Cluster, seeds: Vec<SeedAddress>) -> Analyzer {
     let mut analyzer = Analyzer::new();
     analyzer.seeds = Some(seeds);
     assert_eq!(analyzer.poll(cluster).firing(), Vec::<&str>::new());
@@ -43,7 +43,7 @@ fn member_count(checked: &CheckedPoll) -> usize {
     checked.0.view.members.len()
 }
 
-fn later(cluster: &Cluster, seconds: u64) -> Cluster {
+pub(super) fn later(cluster: &Cluster, seconds: u64) -> Cluster {
     cluster.clone().later(Duration::from_secs(seconds))
 }
 
@@ -80,25 +80,6 @@ fn seed_of_another_cluster_is_reported_and_adds_no_members() {
         let finding = checked.finding("seeds_disagree");
         assert!(evidence(finding, "seeds").starts_with(&stolen.target.to_string()), "{finding:?}");
         assert!(checked.findings("split_brain").is_empty());
-    }
-}
-
-#[test]
-fn seed_that_is_alone_leads_to_another_cluster_only_if_it_owns_slots() {
-    let ours = Cluster::healthy(3, 1);
-    let with_slots = Cluster::healthy(1, 0).renamed(9);
-    let without_slots = with_slots.clone().unassign(0..=16383);
-
-    for (lone, is_cluster) in [(without_slots, false), (with_slots, true)] {
-        let mut analyzer = watch(&ours, vec![seed(target(&ours, "m1"), true)]);
-        analyzer.seeds = Some(vec![seed(target(&ours, "m1"), true), seed(target(&lone, "m1"), false)]);
-        let replies = [later(&ours, 5).replies(), later(&lone, 5).replies()].concat();
-
-        let checked = analyzer.replies(&replies);
-
-        assert_eq!(checked.0.view.non_members.len(), 1);
-        assert_eq!(checked.is_clear("seeds_disagree"), !is_cluster);
-        assert_eq!(checked.findings("seeds_disagree").len(), usize::from(is_cluster));
     }
 }
 
