@@ -38,10 +38,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
     let partial_replies = count_partial_replies(context);
     let silent = count_silent_nodes(context.view);
-    if partial_replies > 0 && silent * 2 <= context.view.members.len() {
+    let are_most_silent = silent * 2 > context.view.members.len();
+    if partial_replies > 0 && !are_most_silent {
         return Clear;
     }
-    if let Some(reason) = context.view.find_lack_of_files() {
+    if !are_most_silent && let Some(reason) = context.view.find_lack_of_files() {
         return Unknown(reason);
     }
 

@@ -75,6 +75,22 @@ fn dead_cluster_pages_as_soon_as_the_exporter_has_enough_open_files() {
 }
 
 #[test]
+fn dead_cluster_pages_although_one_query_lacks_a_file_descriptor() {
+    let dead = on_all(healthy(), Cluster::hide);
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy(), 1);
+
+    timeline.analyzer.add_to_snapshot = Some(Box::new(|snapshot| {
+        if snapshot.target.to_string() == "10.0.0.1:6379" {
+            snapshot.error_cause = Some(ErrorCause::OutOfFiles);
+        }
+    }));
+    let checked = timeline.poll(&dead, 2);
+
+    assert_eq!(checked.findings("cluster_unreachable").len(), 1);
+}
+
+#[test]
 fn unreachable_cluster_is_told_apart_by_its_error() {
     let unresolved = QueryError::Resolve { host: "redis".to_owned(), text: "no such name".to_owned() };
     for (error, cause, situation) in [
