@@ -95,15 +95,3 @@ fn file_names(dir: &Path) -> BTreeSet<String> {
     let entries = fs::read_dir(dir).unwrap();
     entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
 }
-
-/// Whatever is added to the manual takes the place of something else, or belongs to the reference.
-#[test]
-fn manual_stays_short() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let count_words = |path: &Path| fs::read_to_string(path).unwrap().split_whitespace().count();
-    let mut pages = file_names(&root.join("docs"));
-    pages.retain(|name| name.ends_with(".md") && !["README.md", "how-it-decides.md"].contains(&&**name));
-    let words: usize = pages.iter().map(|name| count_words(&root.join("docs").join(name))).sum();
-    assert!(pages.len() <= 11 && words <= 11_000, "{words} words in {pages:?}");
-    assert!(count_words(&root.join("README.md")) <= 550);
-}

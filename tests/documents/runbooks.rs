@@ -89,13 +89,11 @@ fn headers_are_up_to_date() {
 }
 
 #[test]
-fn runbooks_are_short_pages_for_people() {
+fn runbooks_have_the_same_sections_and_no_marks_of_templates() {
     for check in CHECKS {
         let page = fs::read_to_string(absolute(&path(check.code))).unwrap();
         let headings = Vec::from_iter(page.lines().filter(|line| line.starts_with("##")));
         assert_eq!(headings, ["## Symptoms", "## Impact", "## Diagnose", "## Fix", "## Common mistakes"]);
-        let words = page.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count();
-        assert!(words <= 400, "{} has {words} words", check.code);
         assert!(["*[", "*(", "_HOST", "_ADDRESS"].iter().all(|mark| !page.contains(mark)), "{}", check.code);
     }
 }

@@ -1,4 +1,4 @@
-//! Reads the text and the commands of a step: its sentences, its shell syntax, and the placeholders that are left.
+//! Reads the text and the commands of a step: its shell syntax, and the placeholders that are left.
 
 use std::cmp::Reverse;
 use std::sync::LazyLock;
@@ -60,13 +60,6 @@ fn split_words(text: &str) -> impl Iterator<Item = &str> {
 /// Returns Markdown with a word in place of each piece of code.
 pub(crate) fn remove_code(markdown: &str) -> String {
     Vec::from_iter(markdown.split('`').step_by(2)).join("code")
-}
-
-pub(crate) fn count_sentences(markdown: &str) -> usize {
-    let text = remove_code(markdown);
-    let words = Vec::from_iter(text.split_whitespace());
-    let is_end = |word: &&&str| word.trim_end_matches(['"', ')', '*']).ends_with(['.', '?', '!']);
-    words.split_last().map_or(0, |(_, before)| before.iter().filter(is_end).count() + 1)
 }
 
 /// Returns a command line as a shell reads it: without its comment, and with `q` in place of each character that is quoted.

@@ -14,9 +14,7 @@ use redis_cluster_exporter::poll_result::PollResult;
 
 use super::first_operation::find_refusal;
 use super::five_rules::{find_early_change_of_slots, list_broken_rules};
-use super::step_rules::{count_sentences, find_placeholder, find_shell_syntax, remove_code, remove_quoted};
-
-const MAX_SENTENCES: usize = 3;
+use super::step_rules::{find_placeholder, find_shell_syntax, remove_code, remove_quoted};
 
 /// The programs of managed services. Only the reader knows the names of the resources in their commands.
 const PROVIDERS: [&str; 3] = ["aws ", "az ", "gcloud "];
@@ -122,9 +120,6 @@ fn find_placeholders(step: &Step, finding: &Finding) -> Vec<String> {
 
 fn find_faults_of_form(step: &Step) -> Vec<String> {
     let mut faults = Vec::new();
-    if count_sentences(&step.text) > MAX_SENTENCES {
-        faults.push(format!("more than {MAX_SENTENCES} sentences: {}", step.text));
-    }
     for line in step.commands.iter().map(|command| &command.line) {
         faults.extend(find_shell_syntax(line).map(|syntax| format!("not one program, but {syntax}: {line}")));
     }

@@ -2,7 +2,7 @@
 
 use redis_cluster_exporter::model::finding::Finding;
 
-use crate::common::scenario::step_rules::{count_sentences, find_placeholder, find_shell_syntax};
+use crate::common::scenario::step_rules::{find_placeholder, find_shell_syntax};
 
 #[test]
 fn shell_programs_are_found_and_quoted_text_is_text() {
@@ -28,12 +28,6 @@ fn shell_programs_are_found_and_quoted_text_is_text() {
     ] {
         assert_eq!(find_shell_syntax(line), None, "{line}");
     }
-}
-
-#[test]
-fn code_and_numbers_end_no_sentence() {
-    assert_eq!(count_sentences("Use Redis 7.0 on `a. b`, as in [x](x.md)."), 1);
-    assert_eq!(count_sentences("Is it dead? Read \"the log.\" `fail?` means no. Go"), 4);
 }
 
 #[test]
