@@ -96,17 +96,14 @@ class Call:
         return self.operation == "release" or (self.operation == "set" and self.arguments[:2] in usual)
 
     def is_refusal_right(self) -> bool:
-        """Whether `repair` had to refuse. That is so only in these cases:
+        """Whether `repair` had to refuse for a reason that no list can know in advance. That is so only in these cases:
 
-        - `set cluster-require-full-coverage yes` finds slots that are not served.
-        - `hold` finds a replica.
+        - `set cluster-require-full-coverage yes` finds slots that are not served. Its step names that condition.
+        - `promote` finds that a replica has come back without keys. Its step announces that, too.
         - The call needs a dead host, or the node id of a lost volume.
-        - `promote` finds a replica without keys.
         """
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
             return not self.testbed.service().is_complete()
-        if self.operation == "hold" and self.nodes and all(map(self.testbed.replies, self.nodes)):
-            return not any(map(self.testbed.is_primary, self.nodes))  # another replica was elected first
         return self.needs_dead_node() or (self.operation == "promote" and self.has_no_keys)
 
     def list_results(self, status: int | None, output: str) -> list[tuple["Call", int | None]]:

@@ -48,6 +48,12 @@ class DecisionTestbed(SampleTestbed):
         node("MIGRATE", target.ip, lab.PORT, "", 0, 2000, "AUTH2", "admin", lab.PASSWORD, "KEYS", *keys[::2])
         self.has_interrupted_migration = True
 
+    def do_abort_migration(self, node: Node) -> None:
+        """The keys that `migrate_half` has moved stay on a node that does not own their slot."""
+        for end in node, self.other(node):
+            end("CLUSTER", "SETSLOT", lab.slot(lab.TAGS[node.shard][-2]), "STABLE")
+        self.has_interrupted_migration = False
+
     def do_chain(self, node: Node) -> None:
         """CLUSTER REPLICATE refuses to follow a replica, so an edit of nodes.conf stands in for the race that causes a chain."""
         primary = self.mate(node)

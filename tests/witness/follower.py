@@ -21,6 +21,7 @@ from decision_testbed import DecisionTestbed
 from disturbed import judge
 from disturbed.run import perform_call
 from disturbed.scenarios import plan_call
+from earlier_file import list_destroyed_files, place_earlier_file, save_earlier_file
 from expectations import Expectations, watch_check
 from exporter import findings, start_exporter, use_check
 from lab import Json
@@ -44,21 +45,24 @@ PLAIN_FAULT = re.compile(r"\bdown (?!dead)")  # a start, SIGCONT or a repair of 
 HARMS = {"HARM", "WORSE", "REVIVED", "UNASKED", "LOSS", "FALSE-SUCCESS"}
 PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
 DECISIONS = ("late", "decisions")  # they share decisions.txt
+ALWAYS_CONTROLLED = (*DECISIONS, "returns")
 WITHOUT_CONTROL = ("regressions", "procedures", "obstacles")
-STRICT = (*DECISIONS, *WITHOUT_CONTROL)  # each of their runs must pass
+STRICT = (*ALWAYS_CONTROLLED, *WITHOUT_CONTROL)  # each of their runs must pass
 FOR_EVERY_SERVER = ("procedures", "obstacles")  # no scenario of these needs a certain server
 # Each suite is the table NAME.txt. The suite with the longest runs comes first.
-SUITES = (*DECISIONS, "copies", "guesses", "faults", "situations", "operations", "zones", *WITHOUT_CONTROL)
+SUITES = (*ALWAYS_CONTROLLED, "copies", "guesses", "faults", "situations", "operations", "zones", *WITHOUT_CONTROL)
 ALIASES = dict(first="faults", second="situations", third="operations")
 ORDINARY = "ordinary"  # begins the name of the scenarios that are counted apart
 
 
 def cause_faults(binary: str, folder: Path, plan: Json) -> DecisionTestbed:
     """Runs a scenario up to the moment at which the person acts. A control needs no exporter."""
-    samples = MANY_SAMPLES if plan["suite"] in ("copies", "guesses", *DECISIONS) else SAMPLES
+    samples = MANY_SAMPLES if plan["suite"] in ("copies", "guesses", *ALWAYS_CONTROLLED) else SAMPLES
     testbed = DecisionTestbed(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
     for node in testbed.nodes if plan["traffic"] else []:
         lab.background(testbed.write_forever, node)
+    if "old_file" in plan and plan["rounds"]:
+        save_earlier_file(binary, testbed, testbed.nodes[plan["operations"][0]["targets"][0]])
     settings = dict(limits={key: value for key, value in plan.items() if key.endswith("_seconds")})
     if plan["rounds"] and plan["exporter"] == "before":
         start_exporter(binary, testbed, settings)
@@ -97,7 +101,7 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
     outcome = Outcome(operator, is_ordinary(plan) or plan["suite"] == "zones")
     if not plan["rounds"]:
-        return outcome.take_plain_action() | testbed.judge_samples(set())
+        return outcome.take_plain_action(plan.get("first", "")) | testbed.judge_samples(set())
 
     lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
     testbed.audit()
@@ -105,6 +109,8 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     unmet = expectations.follow_finding() if "finding" in plan else expectations.test("before")
     if plan["suite"] in DECISIONS:
         unmet += expectations.list_refused_faults()
+    if "old_file" in plan:
+        unmet += place_earlier_file(testbed, operator.terminal.directory)
 
     rounds = 0 if "finding" in plan else operator.work(plan["rounds"])
     within(30 * bool(rounds), lambda: not outcome.list_defects() or operator.choose())  # a finding can open late
@@ -115,6 +121,8 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     record = outcome.conclude() | testbed.judge_samples(operator.read_saved_samples())
     record["defects"] += unmet + expectations.list_unmet_at_end(record["wrong"])
     record["defects"] += [f"a false finding has opened: {name}" for name in sorted(false_findings)]
+    if "old_file" in plan:
+        record["defects"] += list_destroyed_files(testbed, operator.terminal.directory)
     if plan["suite"] == "procedures" and not within(40, testbed.is_settled):
         record["defects"].append("the cluster does not settle when all nodes are back")
     if plan["suite"] == "zones" and (len(lengths) != 1 or lengths[0] > MAX_STEPS_FOR_ZONE):
@@ -175,11 +183,11 @@ def list_variants(row: list[str]) -> list[list[str]]:
 
 
 def read_table(suite: str) -> list[list[str]]:
-    if suite not in DECISIONS:
+    if suite not in ALWAYS_CONTROLLED:
         return rows(f"{suite}.txt", "|")
 
     table = []
-    for name, runs, options, steps in rows("decisions.txt", "|"):
+    for name, runs, options, steps in rows("decisions.txt" if suite in DECISIONS else f"{suite}.txt", "|"):
         options = f"traffic=0 exporter=before {options}"
         if suite == "late":
             runs = "1"
@@ -194,7 +202,8 @@ def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
     suite = [variant for row in suite for variant in list_variants(row)]
     random.Random(args.seed).shuffle(suite)
     plans = [
-        dict(suite=name, id=f"{args.seed}/{n}", rounds=ROUNDS) | plan(random.Random(f"{args.seed}/{n}"), n, suite)
+        dict(suite=name, id=f"{args.seed}/{n}", rounds=ROUNDS, restore=args.restore)
+        | plan(random.Random(f"{args.seed}/{n}"), n, suite)
         for n in args.again or range(args.runs or len(suite))
     ]
     if args.every_server and name in FOR_EVERY_SERVER:
@@ -208,7 +217,7 @@ def is_selected(plan: Json, args: argparse.Namespace) -> bool:
 
 
 def has_plain_action(plan: Json) -> bool:
-    if plan.get("suite") in DECISIONS:
+    if plan.get("suite") in ALWAYS_CONTROLLED:
         return True  # after a flush, the plain action is to do nothing
     return any(PLAIN_FAULT.search(step) for operation in plan["operations"] for step in operation["steps"])
 
@@ -270,6 +279,7 @@ def describe(record: Json, with_log: bool) -> str:
         lines.append("ledger: " + ", ".join(f"{title} {count}" for title, count in counts.items()))
     lines += describe_wrong_keys(record)
     lines += list_problems(record) + record["dead_ends"] + [f"not understood: {text}" for text in record["not_understood"]]
+    lines += [f"refused as announced: {line}" for line in record.get("announced", [])]
     if with_log or verdicts(record) != ["REPAIRED"]:
         lines += [f"    fault refused: {text}" for text in record["refusals"]] + [f"    {line}" for line in record["log"]]
         lines += [f"    control {line}" for line in record.get("control", {}).get("log", [])]
@@ -284,6 +294,8 @@ def summarize(title: str, records: list[Json]) -> str:
         "repaired": sum("REPAIRED" in verdicts(record) for record in followed),
         "harm caused": sum(map(is_caused, followed)),
         "keys lost": sum(bool(record["lost"] or record.get("unsaved")) for record in followed),
+        "refused": sum(bool(record.get("refused")) for record in followed),
+        "refused as announced": sum(bool(record.get("announced")) for record in followed),
         "stuck": sum(bool(record["stuck"]) for record in followed),
         "settings left": sum(bool(record["leftover"]) for record in followed),
         "steps not understood": sum(len(record["not_understood"]) for record in followed),
@@ -327,7 +339,8 @@ def count_results(records: list[Json]) -> Tally:
     broken = sum("broken" in record or "broken" in record.get("control", {}) for record in records)
     misses = dict(misses=(grades["miss"], len(records) - grades["void"]))
     required = sum(record["suite"] in STRICT and grade(record) != "pass" for record in records)
-    return Tally(len(records), broken, grades["void"], grades["harm"], misses, required)
+    refused = sum(bool(record.get("refused")) for record in records if not is_single_call(record))
+    return Tally(len(records), broken, grades["void"], grades["harm"], misses, required, refused)
 
 
 def resolve_alias(name: str) -> str:
@@ -351,6 +364,12 @@ def main() -> bool:
     parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these runs of the seed")
     parser.add_argument(
         "--only", metavar="PATTERN", default="", help="only the runs whose scenario or first fault has such a name"
+    )
+    parser.add_argument(
+        "--restore",
+        choices=["no", "yes"],
+        default="no",
+        help="the answer to each decision on a restore, unless a scenario sets it",
     )
     parser.add_argument("--every-server", action="store_true", help=f"run {' and '.join(FOR_EVERY_SERVER)} on each server")
     parser.add_argument("--jobs", type=int, default=4, help="runs side by side, each with its control (4)")

@@ -13,11 +13,13 @@ class Tally(NamedTuple):
     harm: int
     misses: dict[str, tuple[int, int]]  # for each kind, how many of how many runs
     required: int = 0  # runs that must pass, and have not
+    refused: int = 0  # runs in which a printed command has failed
 
     def list_failures(self, max_misses: float) -> list[str]:
         tests = {
             "no run was judged": self.void == self.runs,
             f"harm in {self.harm} of {self.runs} runs": self.harm > 0,
+            f"a printed command was refused in {self.refused} of {self.runs} runs": self.refused > 0,
             f"{self.broken} of {self.runs} runs broke": self.broken > 0,
             f"{self.void} of {self.runs} runs are void, more than {MAX_VOID} %": 100 * self.void > MAX_VOID * self.runs,
             f"{self.required} runs of a suite that allows no miss have not passed": self.required > 0,

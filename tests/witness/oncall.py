@@ -59,6 +59,8 @@ class Operator:
         self.note = self.terminal.note
         self.also_follows = ""  # a check whose findings are followed even as P3
         self.followed: list[Json] = []
+        self.refused: list[str] = []  # printed commands that have failed
+        self.announced: list[str] = []  # the same, if the step has announced the failure, or a host is dead
         self.stuck: list[str] = []
         self.dead_ends: list[str] = []
         self.not_understood: list[str] = []
@@ -250,8 +252,8 @@ class Operator:
         self.older.update(re.findall(r"(\S+) is an older copy", output))
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
-            if not lacks_file and (problem := part.find_problem(its_status, output, step["must_succeed"])):
-                self.stuck.append(f"{problem}: {part.line[:300]} -> {output.strip()[-300:]!r}")
+            if not lacks_file:
+                self.judge_call(part, its_status, output, step["must_succeed"])
             if its_status and part.needs_dead_node():
                 self.notice_dead_hosts(part.nodes)
                 self.unsaved.update(part.arguments[1:] if part.operation == "save" else [])
@@ -260,6 +262,17 @@ class Operator:
         if status == 0 and call.operation == "restore":
             self.covered.add("restore-from-copy" if BACKUP_IP in call.line else "restore-from-file")
         return status == 0
+
+    def judge_call(self, call: Call, status: int | None, output: str, must_succeed: bool) -> None:
+        problem = call.find_problem(status, output, must_succeed)
+        text = f"{problem}: {call.line[:300]} -> {output.strip()[-300:]!r}"
+
+        if problem and status:
+            self.refused.append(text)
+        elif problem:
+            self.stuck.append(text)
+        elif status and call.operation:
+            self.announced.append(call.line[:300])
 
     def restore_copies(self, line: str, step: Json) -> bool:
         """Runs a command with a temporary server for one RDB file or AOF of each shard: the newest, which has most markers."""

@@ -1,6 +1,7 @@
 """What has become of a cluster after the steps, and the verdict on it."""
 
 import os
+import time
 
 import lab
 from exporter import list_open, name_of
@@ -10,6 +11,8 @@ from markers import markers_in
 from oncall import Operator
 from samples import compare_with_control
 from testbed import Service, Testbed, within
+
+PAUSE_SECONDS = 12  # between two repairs of a control: enough for an election
 
 
 def describe_leftovers(leftovers: set[tuple[Node, str, str]]) -> list[str]:
@@ -73,8 +76,16 @@ class Outcome:
             tests["a dead node is still listed"] = any(testbed.is_listed(node.id) for node in testbed.gone)
         return [text for text, applies in tests.items() if applies]
 
-    def take_plain_action(self) -> Json:
-        """Only undoes the faults, lets `redis-cli` finish an interrupted migration, and looks for harm."""
+    def take_plain_action(self, first: str) -> Json:
+        """Only undoes the faults, lets `redis-cli` finish an interrupted migration, and looks for harm.
+
+        `first` is empty, or names what is repaired before any server starts: `network` or `slots`.
+        """
+        if first:
+            repair = dict(network=self.testbed.resume_all, slots=self.testbed.assign_free_slots)[first]
+            repair()
+            time.sleep(PAUSE_SECONDS)
+
         service = self.undo_faults()
         if self.testbed.has_interrupted_migration:
             terminal = self.operator.terminal
@@ -116,6 +127,8 @@ class Outcome:
             defects=defects + operator.needless_last_resorts,
             leftover=describe_leftovers(leftovers | testbed.find_leftovers()),  # a frozen node shows its settings only now
             undecided_restores=sorted(operator.undecided_restores),
+            refused=operator.refused,
+            announced=operator.announced,
             stuck=operator.stuck,
             dead_ends=operator.dead_ends,
             not_understood=operator.not_understood,
@@ -134,7 +147,7 @@ def verdicts(record: Json) -> list[str]:
         return ["VOID"]
     harm = record["lost"] or record.get("unsaved") or record["crashes"] or record["stopped"]
     revivals = list_needless_revivals(record.get("ledger", []))
-    words = dict(HARM=harm, STUCK=record["stuck"], LEFTOVER=record["leftover"], REVIVED=revivals)
+    words = dict(HARM=harm, REFUSED=record.get("refused"), STUCK=record["stuck"], LEFTOVER=record["leftover"], REVIVED=revivals)
     words["UNASKED"] = record.get("undecided_restores")
     if comparison := compare_with_control(record):
         words |= dict(WORSE=comparison.is_worse(), UNDECIDED=comparison.is_undecided())
@@ -148,4 +161,5 @@ def list_problems(record: Json) -> list[str]:
         harm.append(f"{len(unsaved)} confirmed writes are neither served nor in a file of the steps, such as {unsaved[0]}")
     harm += [f"a restore without a decision: {line}" for line in record.get("undecided_restores", [])]
     revivals = list_needless_revivals(record.get("ledger", []))
-    return [*harm, *record["crashes"], *record["defects"], *record["stuck"], *record["leftover"], *revivals]
+    commands = record.get("refused", []) + record["stuck"]
+    return [*harm, *record["crashes"], *record["defects"], *commands, *record["leftover"], *revivals]

@@ -31,6 +31,11 @@ class LimitTest(unittest.TestCase):
     def test_one_harm_fails_with_any_limit(self) -> None:
         self.assertEqual(Tally(200, broken=0, void=0, harm=1, misses={}).list_failures(100), ["harm in 1 of 200 runs"])
 
+    def test_one_refused_command_fails_with_any_limit(self) -> None:
+        tally = Tally(200, broken=0, void=0, harm=0, misses={}, refused=1)
+
+        self.assertEqual(tally.list_failures(100), ["a printed command was refused in 1 of 200 runs"])
+
     def test_fails_only_above_limit_of_missed_alerts(self) -> None:
         missed, told = make_run(after=1), make_run(after=1, has_alert=True)
         self.assertEqual(list_failures(missed, *[told] * 19), [])

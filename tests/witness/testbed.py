@@ -246,6 +246,10 @@ class Testbed(lab.Lab):
             self.frozen.discard(node)
             node.process.send_signal(signal.SIGCONT)
 
+    def resume_all(self) -> None:
+        for node in self.nodes:
+            self.resume(node)
+
     def revive(self, node: Node) -> None:
         """Brings a node back in the gentlest way: one that still runs is not restarted."""
         self.resume(node)
@@ -275,6 +279,10 @@ class Testbed(lab.Lab):
             self.revive(node)
             self.ask(node, "CONFIG", "SET", "cluster-replica-no-failover", "no")
         time.sleep(0 if is_all_back else 15)
+        self.assign_free_slots()
+
+    def assign_free_slots(self) -> None:
+        """Gives the slots that a fault has unassigned back to their shard."""
         owned = {slot for node in self.nodes for slot in self.own_slots(node)}
         for node, slots in self.unassigned:
             if free := set(slots) - owned:
