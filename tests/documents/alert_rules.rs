@@ -7,6 +7,7 @@ mod inhibited_ends;
 pub(crate) mod inhibition;
 mod owners;
 pub(crate) mod promtool;
+mod templates;
 mod timelines;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,45 +7,112 @@ const FILE_HEADER: &str = "\
 {{/* Notification templates for the alerts of redis-cluster-exporter, for Alertmanager 0.25 and later. `export` renews this file.
 To change a template, define it again in a file of your own that Alertmanager loads after this one.
 
-A message is about one alert, $main: the worst one with a step, and refused commands before full memory. It prints the annotations
-headline, finding and first_step, and up to nine other headlines. An alert without a headline shows its summary and its description.
-A resolved message has no commands. The regular expressions escape the text for each service. */}}
+An alert has one of three states. It is firing, or resolved, or it is ending: it still fires, but its text has lost the step and
+tells the end of the problem.
+
+A message is about one alert, $main. Among firing alerts, that is the worst one with a step. Among resolved alerts, it is the one that
+ended last. The message prints the annotations headline, finding and first_step of $main, and up to nine other headlines. An alert
+without a headline shows its summary and its description. A resolved message has no commands.
+
+The regular expressions escape the text for each service. */}}
 ";
 
 /// Begins the name of each template.
 pub(super) const PREFIX: &str = "redis_cluster.";
 
-/// Selects the alert that a message is about. The ranks are compared as texts: `-` is the lowest, then `-true`. Alerts about refused
-/// commands have the label `related_check`, and rank above both.
-const SELECT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts }}{{ $main := index $alerts 0 }}{{ $top := "" }}
-{{- range $alerts }}{{ $rank := print .Labels.related_check "-" .Annotations.worst }}
-{{- if and .Annotations.first_step (gt $rank $top) }}{{ $main = . }}{{ $top = $rank }}{{ end }}{{ end }}"#;
+/// Sets `$state` for the alert of a loop: `firing`, `ending` or `resolved`. An alert outlasts its problem, and is then `ending`: it has
+/// a text of the exporter, but no step. The headline of an alert with the label `together` comes from its rule, and proves no such text.
+const READ_STATE: &str = r#"{{- $state := .Status }}
+  {{- $has_text := or .Annotations.finding (and .Annotations.headline (not .Labels.together)) }}
+  {{- if and (eq $state "firing") $has_text (not .Annotations.first_step) }}{{ $state = "ending" }}{{ end }}"#;
 
-/// The title of a group. That of an end has only what its alerts have in common, because Alertmanager adds resolved alerts that it
-/// has never sent. Alerts of one shard share a group only if they are one problem.
-const TITLE: &str = r#"SELECT
+/// Selects `$main`, the alert that a message is about. The ranks are compared as texts, and these are the highest first:
+///
+/// 1. A firing alert with a step. Refused commands, which have the label `related_check`, come before full memory. Then the worst.
+/// 2. A firing alert without a text.
+/// 3. The ending alert that began last.
+/// 4. The resolved alert that ended last. Prometheus repeats an end for 15 minutes, so a group can have older ones that were never sent.
+const SELECT_MAIN: &str = r#"{{- $main := index .Alerts 0 }}{{ $main_state := "" }}{{ $main_rank := "" }}
+{{- range .Alerts }}
+  READ_STATE
+  {{- $rank := print "a" .EndsAt.Unix .Labels.related_check }}
+  {{- if eq $state "ending" }}{{ $rank = print "b" .StartsAt.Unix }}
+  {{- else if and (eq $state "firing") .Annotations.first_step }}{{ $rank = print "d" .Labels.related_check "-" .Annotations.worst }}
+  {{- else if eq $state "firing" }}{{ $rank = "c" }}{{ end }}
+  {{- if gt $rank $main_rank }}{{ $main = . }}{{ $main_state = $state }}{{ $main_rank = $rank }}{{ end }}
+{{- end }}"#;
+
+/// The title of a group. It counts the other alerts that have the state of the main one. Templates cannot add, so a count is the length
+/// of a text.
+///
+/// The title of a resolution has only what its alerts have in common, because Alertmanager adds resolved alerts that it has never sent.
+/// Alerts of one shard share a group only if they are one problem.
+const TITLE: &str = r#"SELECT_MAIN
 {{- $title := $main.Labels.priority }}{{ $about := $main.Annotations }}
-{{- if not .Alerts.Firing }}{{ $title = print "Resolved: " $title }}{{ $about = .CommonAnnotations }}{{ end }}
-{{- with or (and .CommonLabels.together .CommonLabels) $main.Labels }}{{ with .redis_cluster }}{{ $title = print $title " " . }}{{ end }}{{ $of := "" }}
-{{- range stringSlice .redis_owner .redis_environment .cluster }}{{ with . }}{{ $of = print $of ", " . }}{{ end }}{{ end }}
-{{- with $of }}{{ $title = print $title " (" (slice . 2) ")" }}{{ end }}{{ end }}
-{{- print $title ": " (or $about.headline $about.summary $about.description (and .CommonLabels.redis_shard $main.Annotations.summary) "Several problems.") ESCAPE}}
-{{- with slice $alerts 1 }} (and {{ len . }} more){{ end }}"#;
+{{- if eq $main_state "resolved" }}{{ $title = print "Resolved: " $title }}{{ $about = .CommonAnnotations }}{{ end }}
+{{- with or (and .CommonLabels.together .CommonLabels) $main.Labels }}
+  {{- with .redis_cluster }}{{ $title = print $title " " . }}{{ end }}
+  {{- $names := "" }}
+  {{- range stringSlice .redis_owner .redis_environment .cluster }}{{ with . }}{{ $names = print $names ", " . }}{{ end }}{{ end }}
+  {{- with $names }}{{ $title = print $title " (" (slice . 2) ")" }}{{ end }}
+{{- end }}
+{{- $problem := or $about.headline $about.summary $about.description (and .CommonLabels.redis_shard $main.Annotations.summary) "Several problems." }}
+{{- if and $main.Labels.together (eq $main_state "ending") }}{{ $problem = "Many clusters were unreachable at once." }}{{ end }}
+{{- print $title ": " $problem ESCAPE}}
+{{- $tally := "" }}
+{{- range .Alerts }}
+  READ_STATE
+  {{- if eq $state $main_state }}{{ $tally = print $tally "|" }}{{ end }}
+{{- end }}
+{{- with slice $tally 1 }} (and {{ len . }} more){{ end }}"#;
 
 /// The text of a group: its main alert, the other alerts, and the links. The finding of a resolved alert is left out if it still has
 /// a step, because it can be advice.
-const TEXT: &str = r#"SELECT
-{{- $a := $main.Annotations }}{{ $text := or $main.Labels.redis_node $main.Labels.instance }}
-{{- if $a.headline }}{{ $text = "" }}{{ if NEEDS_HEADLINE }}{{ $text = print $a.headline " " }}{{ end }}
-  {{- if or .Alerts.Firing (not $a.first_step) }}{{ $text = print $text $a.finding (and $a.first_step "\nFirst: ") $a.first_step }}{{ end }}
-{{- else if or .Alerts.Firing (and $main.Labels.check (not (match "`" $a.description))) }}{{ $text = $a.description }}{{ end }}
-{{- $last := "" }}{{ range $i, $_ := .Alerts }}{{ $h := .Annotations.headline }}
-  {{- if $.CommonLabels.together }}{{ if lt $i 50 }}{{ $text = print $text (or (and $i ", ") "\nClusters: ") .Labels.redis_cluster }}{{ end }}
-  {{- else if and (lt $i 10) (ne (or $h .Annotations.description) (or $a.headline $a.description)) (or (not $h) (ne $h $last)) }}
-  {{- $last = $h }}{{ $text = print $text "\nAlso " .Status " in " (or .Labels.redis_cluster .Labels.instance) ": " (or $h (print .Annotations.summary " " .Labels.redis_node)) }}{{ end }}
+const TEXT: &str = r#"SELECT_MAIN
+{{- $about := $main.Annotations }}{{ $text := or $main.Labels.redis_node $main.Labels.instance }}
+{{- if $about.headline }}
+  {{- $text = "" }}
+  {{- if NEEDS_HEADLINE }}{{ $text = print $about.headline " " }}{{ end }}
+  {{- if not $about.first_step }}{{ $text = print $text $about.finding }}
+  {{- else if eq $main_state "firing" }}{{ $text = print $text $about.finding "\nFirst: " $about.first_step }}{{ end }}
+{{- else if or .Alerts.Firing (and $main.Labels.check (not (match "`" $about.description))) }}
+  {{- $text = $about.description }}
 {{- end }}
+LIST_OTHERS
 {{- $text | reReplaceAll "(?m)^\n| $" "" ESCAPE}}
 LINKS"#;
+
+/// Adds the other alerts to `$text`, those that fire first. Clusters that are unreachable together get one line for each state, with
+/// up to 50 names in all. Other alerts get a line each, unless it would repeat a headline. The headline of an ending alert tells the
+/// end itself.
+const LIST_OTHERS: &str = r#"{{- $tally := "" }}{{ $previous := "" }}
+{{- range $wanted := stringSlice "firing" "ending" "resolved" }}{{ $clusters := "" }}{{ range $.Alerts }}
+  READ_STATE
+  {{- $headline := .Annotations.headline }}
+  {{- $is_repeated := or (eq (or $headline .Annotations.description) (or $about.headline $about.description)) (and $headline (eq $headline $previous)) }}
+  {{- if ne $state $wanted }}
+  {{- else if $.CommonLabels.together }}
+    {{- if lt (len $tally) 50 }}{{ $clusters = print $clusters ", " .Labels.redis_cluster }}{{ $tally = print $tally "|" }}{{ end }}
+  {{- else if and (lt (len $tally) 9) (not $is_repeated) }}
+    {{- $also := print "Also " $state }}{{ if eq $state "ending" }}{{ $also = "Also" }}{{ end }}
+    {{- $problem := or $headline (print .Annotations.summary " " .Labels.redis_node) }}
+    {{- $text = print $text "\n" $also " in " (or .Labels.redis_cluster .Labels.instance) ": " $problem }}
+    {{- $previous = $headline }}{{ $tally = print $tally "|" }}
+  {{- end }}
+{{- end }}
+  {{- $heading := "Clusters" }}{{ if ne $wanted $main_state }}{{ $heading = print "Alert " $wanted " for" }}{{ end }}
+  {{- with $clusters }}{{ $text = print $text "\n" $heading ": " (slice . 2) }}{{ end }}
+{{- end }}"#;
+
+/// The first line for PagerDuty, which counts the alerts. Alertmanager 0.30 and later turn a detail into an object if it is YAML. After
+/// a line without a colon it is none.
+const COUNT_ALERTS: &str = r#"{{- $firing := "" }}{{ $ending := "" }}
+{{- range .Alerts.Firing }}
+  READ_STATE
+  {{- if eq $state "ending" }}{{ $ending = print $ending "|" }}{{ else }}{{ $firing = print $firing "|" }}{{ end }}
+{{- end }}
+{{- len $firing }} firing, {{ with $ending }}{{ len . }} ending, {{ end }}{{ len .Alerts.Resolved }} resolved{{ "\n" }}
+"#;
 
 /// The links of a message, by their annotation. A ruler that cannot query writes them without a host.
 const LINKS: [(&str, &str); 3] =
@@ -104,22 +171,17 @@ const PLAIN: Format = Format {
     link: r#"NAME: URL{{ "\n" }}"#,
 };
 
-/// Whether the names and the headline are so long that [`SHORT_TITLE`] may cut them.
-const MAY_BE_CUT: &str = "gt (len (print $a.headline $main.Labels.redis_cluster $main.Labels.redis_owner \
-    $main.Labels.redis_environment $main.Labels.cluster)) 103";
+/// Whether the title lacks the headline as in [`PLAIN`], or is so long that [`SHORT_TITLE`] may cut the headline.
+const MAY_BE_CUT: &str = "or (not (or .Alerts.Firing .CommonAnnotations.headline)) \
+    (gt (len (print $about.headline $main.Labels.redis_cluster $main.Labels.redis_owner \
+    $main.Labels.redis_environment $main.Labels.cluster)) 103)";
 
 const TEXTS: [Format; 6] = [
     Format { name: "slack.text", escapes: &[SLACK_PROSE, ENTITIES], link: "<URL|NAME>   ", ..PLAIN },
-    Format {
-        name: "pagerduty.text",
-        // Alertmanager 0.30 and later turn a detail into an object if it is YAML. After a line without a colon it is none.
-        start: "{{- len .Alerts.Firing }} firing, {{ len .Alerts.Resolved }} resolved{{ \"\\n\" }}\n",
-        ..PLAIN
-    },
+    Format { name: "pagerduty.text", start: COUNT_ALERTS, ..PLAIN },
     Format { name: "opsgenie.text", needs_headline: MAY_BE_CUT, escapes: &[TAGS], ..PLAIN },
     Format {
         name: "teams.text",
-
         escapes: &[MARKDOWN, PARAGRAPHS],
         before_links: "\n",
         link: r#"[NAME](URL){{ "\n\n" }}"#,
@@ -129,21 +191,31 @@ const TEXTS: [Format; 6] = [
     Format { name: "email.html", escapes: &[ENTITIES, HTML], link: r#"<br><a href="URL">NAME</a>"#, ..PLAIN },
 ];
 
+/// Inserts the parts that titles and texts share.
+fn insert_shared_parts(template: &str) -> String {
+    template
+        .replace("SELECT_MAIN", SELECT_MAIN)
+        .replace("LIST_OTHERS", LIST_OTHERS)
+        .replace("READ_STATE", READ_STATE)
+}
+
 fn format_title(escape: &str) -> String {
-    TITLE.replace("SELECT", SELECT).replace("ESCAPE", escape)
+    insert_shared_parts(TITLE).replace("ESCAPE", escape)
 }
 
 fn format_text(format: &Format) -> String {
     let mut links = format.before_links.to_owned();
     for (annotation, name) in LINKS {
-        let link = format.link.replace("NAME", name).replace("URL", "{{ $a.ANNOTATION }}");
-        links += &[r#"{{ if match "^http" $a.ANNOTATION }}"#, &link, "{{ end -}}\n"]
+        let link = format.link.replace("NAME", name).replace("URL", "{{ $about.ANNOTATION }}");
+        links += &[r#"{{ if match "^http" $about.ANNOTATION }}"#, &link, "{{ end -}}\n"]
             .concat()
             .replace("ANNOTATION", annotation);
     }
-    let text = TEXT.replace("SELECT", SELECT).replace("NEEDS_HEADLINE", format.needs_headline);
-    format.start.to_owned()
-        + &text.replace("ESCAPE", &format.escapes.concat()).replace("LINKS", links.trim_end())
+
+    insert_shared_parts(&[format.start, TEXT].concat())
+        .replace("NEEDS_HEADLINE", format.needs_headline)
+        .replace("ESCAPE", &format.escapes.concat())
+        .replace("LINKS", links.trim_end())
 }
 
 /// The name of each template, without [`PREFIX`], and its text.
