@@ -2,6 +2,7 @@
 //! every query a result from a real cluster.
 
 mod data;
+mod ended_problems;
 mod evaluate;
 pub(crate) mod file;
 mod first_screen;

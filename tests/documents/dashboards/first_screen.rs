@@ -265,9 +265,9 @@ fn check_is_unknown_only_if_no_exporter_knows_its_result() {
 
 #[test]
 fn share_of_the_slots_stands_in_for_an_unknown_share_of_the_requests() {
-    let input =
-        ["slots", "commands"].map(|it| series(&format!("impact_{it}_ratio"), "effect='commands_fail'", 0.25));
-    assert_rows("cluster: Commands failing C", &input[..1], &[("", 0.25)]);
-    assert_rows("fleet: Clusters, worst first Failing", &input[..1], &[("", 0.25)]);
+    let share = |metric| series(metric, "effect='commands_fail'", 0.25);
+    let input = [series("view_rank", "", 6), share("impact_slots_ratio"), share("impact_commands_ratio")];
+    assert_rows("cluster: Commands failing C", &input[..2], &[("", 0.25)]);
+    assert_rows("fleet: Clusters, worst first Failing", &input[..2], &[("", 0.25)]);
     assert_rows("cluster: Commands failing C", &input, &[]);
 }

@@ -183,3 +183,65 @@ fn availability_counts_only_observed_time_and_a_late_proof_once() {
         }
     }
 }
+
+/// One sample of an exporter that reaches six nodes, with its shares of failing slots and requests, and its other harm.
+fn report_failing(name: &str, slots: f64, requests: Option<f64>, harm: u32) -> Vec<Value> {
+    let instance = format!("instance={name:?}");
+    let failing = format!("{instance},effect='commands_fail'");
+    let mut input = vec![
+        series("view_rank", &instance, 6),
+        series("uncounted_harm", &instance, harm),
+        series("impact_slots_ratio", &failing, slots),
+    ];
+    input.extend(requests.map(|share| series("impact_commands_ratio", &failing, share)));
+    input
+}
+
+#[test]
+fn failing_share_is_shown_next_to_an_exporter_that_knows_of_no_failure() {
+    let requests = "cluster: Commands failing A";
+    let slots = "cluster: Commands failing C";
+    let fleet = "fleet: Clusters, worst first Failing";
+
+    for harm in [0, 1, 2] {
+        let other = report_failing("b", 0.0, Some(0.0), harm);
+
+        let input = [report_failing("a", 0.0, Some(0.3), 0), other.clone()].concat();
+        assert_values(&input, "0m", &[(requests, Some(0.3)), (slots, None), (fleet, Some(0.3))]);
+
+        let input = [report_failing("a", 0.25, None, 0), other].concat();
+        assert_values(&input, "0m", &[(requests, None), (slots, Some(0.25)), (fleet, Some(0.25))]);
+    }
+}
+
+#[test]
+fn verdict_is_shown_next_to_an_exporter_that_reaches_as_many_nodes_and_cannot_judge() {
+    let input = [
+        series("view_rank", "instance='a'", "3x240"),
+        series("verdict", "instance='a'", "2x240"),
+        series("view_rank", "instance='b'", "3x240"),
+        series("verdict", "instance='b'", "3x240"),
+    ];
+
+    assert_values(&input, "1h", &VERDICTS.map(|at| (at, Some(2.0))));
+    assert_values(&input, "1h", &[("fleet: P2: within the hour A", Some(1.0))]);
+}
+
+#[test]
+fn node_has_the_most_urgent_finding_of_all_exporters() {
+    let finding = |labels: &str, start| {
+        series(
+            "node_finding_start_timestamp_seconds",
+            &format!("redis_node='n',position='01',{labels}"),
+            start,
+        )
+    };
+    let input = [
+        series("view_rank", "instance='a'", 6),
+        series("view_rank", "instance='b'", 6),
+        finding("instance='a',check='commands_refused',severity='P1'", 100),
+        finding("instance='b',check='config_risky',severity='P3'", 200),
+    ];
+
+    assert_sums(&find_query("cluster: Nodes D"), "check", &input, "0m", &[("commands_refused", 100.0)]);
+}

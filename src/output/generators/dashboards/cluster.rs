@@ -1,11 +1,13 @@
 //! The dashboard of one cluster: its sections, and the panels that are always open.
 
 use super::cluster_details as details;
+use super::cluster_state::{FailingCommands, find_verdict, find_worst_verdict};
 use super::panel::*;
 use super::queries::*;
 use super::shared_panels::*;
 use super::style::*;
 use super::watched_keys::list_watched_keys;
+use rce_cluster::model::finding::Severity;
 
 const SCOPE: DashboardScope = DashboardScope::Cluster;
 
@@ -28,26 +30,29 @@ pub(super) fn list_sections() -> Vec<Section> {
 }
 
 fn list_first_screen() -> Vec<Panel> {
+    let FailingCommands { requests, slots, harm_or_zero } = FailingCommands::new(SCOPE);
+
     vec![
         tile("Verdict", VERDICT)
             .about(
                 "Highest priority that fires: P1 act now, P2 within the hour, P3 next business day. \
-                 *Unknown*: no exporter gets enough replies to judge the cluster. Of several exporters, \
-                 those count that reach the most nodes.",
+                 *Unknown*: no exporter gets enough replies to judge the cluster. Only the exporters that \
+                 reach the most nodes count.",
             )
-            .query(max(ALL, SCOPE.keep_best("@verdict"))),
+            .query(find_verdict(SCOPE)),
         tile("Commands failing", FAILING)
             .about(
-                "Share of the requests of applications that fail now. It is unknown where requests may \
-                 fail before they reach a server, or time out. For slots without service it is estimated from the \
-                 rates before the fault, or is their share of all slots. A split brain adds the share of \
-                 the slots that have two primaries. *Delayed*: none is known to fail, but a node is slow, \
-                 or a primary has stalled in the last minute. *At risk*: none is known to fail, but a \
-                 check reports harm to clients.",
+                "Share of the requests of applications that fail now. The share is unknown if requests \
+                 may time out, or may fail before they reach a server. For slots without service, it is \
+                 estimated from the requests before the fault. *Slots*: the share of the slots without \
+                 service, if there is no such estimate. *Split brain*: the share of the slots that have \
+                 two primaries. *Delayed*: no request is known to fail, but a node is slow, or a primary \
+                 has stalled in the last minute. *At risk*: no request is known to fail, but a check \
+                 reports harm to clients.",
             )
-            .series("Requests", max(ALL, SCOPE.keep_best(FAILING_OR_HARMED)))
+            .series("Requests", format!("{requests}\nor {harm_or_zero}\nunless {slots}"))
             .series("Split brain", r#"max(@impact_slots_ratio{effect="two_primaries"}) > 0"#)
-            .series("Slots", format!("min({FAILING_SLOTS}) > 0 unless on () {FAILING_REQUESTS}"))
+            .series("Slots", format!("{slots}\nunless {requests}"))
             .runbooks(&["slots_uncovered", "commands_refused", "node_slow"]),
         tile("Nodes down", COUNT.warn_from(1.0, "orange"))
             .about(
@@ -94,7 +99,7 @@ fn list_first_screen() -> Vec<Panel> {
                 .about(
                     "Difference between the offsets of a replica and its primary at the same moment. The \
                      lag of a replica that does not reply is an estimate. Each replica has an orange line \
-                     at its limit, which depends on the buffers of its primary.",
+                     at the lag from which a check fires. That lag depends on the buffers of its primary.",
                 )
                 .nodes(agreed_peak(NODE, "@node_replication_lag_bytes")),
             min(NODE, "@node_replication_lag_limit_bytes"),
@@ -114,8 +119,10 @@ fn build_problem_table() -> Panel {
 
     start_problem_table("What is wrong, and what to do first", 8)
         .about(
-            "One row for each problem (P1, P2, P3), without its consequences. Then one for each problem \
-             that has ended in the time range. The status page has all nodes and all steps.",
+            "One row for each open problem (P1, P2, P3), without its consequences. Problems that have \
+             ended in the time range follow, with the time at which they were last seen. A problem is \
+             listed as ended only if an exporter saw its end. The status page has all nodes and all \
+             steps.",
         )
         .label("Problem", 380, PROSE, "headline")
         .label("First step", 0, PROSE, "first_step")
@@ -125,14 +132,26 @@ fn build_problem_table() -> Panel {
         .label("Runbook", 190, RUNBOOK_LINK, "check")
 }
 
-/// The last text of each check that no longer fires, and its last time. A check that has ended as a consequence is left out.
+/// The last text of each check whose end an exporter has seen, and the last time of that text. A check that has ended as a consequence
+/// is left out.
 fn find_ended_problems() -> String {
     let texts = "@problem_start_timestamp_seconds";
     let last_seen =
-        format!("max_over_time((timestamp({texts}) and on (instance) topk(1, @view_rank))[$__range:30s])");
+        format!("max_over_time(({})[$__range:30s])", SCOPE.keep_best(&format!("timestamp({texts})")));
     let last_text = format!("topk by (check) (1, {last_seen})");
-    let ended = format!("{last_text}\nand last_over_time({PROBLEMS}[$__range]) unless on (check) {texts}");
 
+    // A problem also vanishes if its exporter stops, or can no longer judge it. So an exporter must have reported the problem, and then
+    // found the check clear. Up to ten minutes can lie between the two, which is enough for a restart.
+    let reported = format!("group by (instance, check) (last_over_time({texts}[10m]))");
+    let not_clear = format!("({texts} or @check_unknown == 1)");
+    let clear =
+        format!("{reported} unless on (instance, check) {not_clear}\nand on (instance) @view_rank > 0");
+    let last_clear =
+        format!("max_over_time((time() * group by (check) ({}))[$__range:30s])", SCOPE.keep_best(&clear));
+
+    let ended = format!(
+        "{last_text}\n< on (check) group_left () {last_clear}\nand last_over_time({PROBLEMS}[$__range]) unless on (check) {texts}"
+    );
     let rows = max("check, severity, redis_node, headline", ended);
     format!(r#"1000 * label_replace({rows}, "severity", "was $1", "severity", "(.*)")"#)
 }
@@ -166,19 +185,27 @@ fn build_node_table() -> Panel {
         |labels, series: &str| format!("topk by (redis_node) (1, max by (redis_node, {labels}) ({series}))");
     let last_info =
         "@node_info or on (redis_node) last_over_time(@node_info[$__range]) and on (redis_node) @node_up";
-    let most_urgent = r#"@node_finding_start_timestamp_seconds{position="01"}"#;
+
+    // Exporters can report different findings as the most urgent one of a node, for example if one of them has just started.
+    let most_urgent = Severity::ALL.map(|severity| {
+        let findings = format!(
+            r#"@node_finding_start_timestamp_seconds{{position="01",severity="{}"}}"#,
+            severity.as_str()
+        );
+        pick("severity, check", &SCOPE.keep_best(&findings))
+    });
 
     table("Nodes", 12)
         .about(
-            "All known nodes, those with a problem first. *Shard of*: the primary of its shard. \
-             *Finding*: its most urgent check that fires (P1, P2, P3). *State*: of the cluster, \
-             according to this node. *Memory*: used share of its limit. Zone and version are the last \
-             known ones.",
+            "All known nodes, those with a problem first. *Shard of*: the primary of the node's shard. \
+             *Finding*: the most urgent check that fires for the node (P1, P2, P3). *State*: the state of \
+             the cluster according to this node. *Memory*: used memory as a share of maxmemory, or of the \
+             memory of the host. Zone and version are the last known ones.",
         )
         .query(pick("role, primary", "@node_name_info and on (instance) topk(1, @view_rank)"))
         .query(pick("availability_zone, version", last_info))
         .query(pick("error", "@node_ask_error unless on (redis_node) @node_up == 1"))
-        .query(pick("severity, check", &SCOPE.keep_best(most_urgent)))
+        .query(most_urgent.join("\nor on (redis_node) "))
         .label("Node", 0, NODE_LINK, "redis_node")
         .label("Role", 85, TEXT, "role")
         .label("Zone", 90, TEXT, "availability_zone")
@@ -217,7 +244,7 @@ fn list_state() -> Vec<Panel> {
                 "The verdict, and all checks that fired in the time range: P1, P2, P3. The earliest check \
                  is often the cause.",
             )
-            .series("verdict", format!("{} or vector({VERDICT_UNKNOWN})", SCOPE.best_peak(ALL, "@verdict")))
+            .series("verdict", format!("{} or vector({VERDICT_UNKNOWN})", find_worst_verdict(SCOPE)))
             .series("{{alert}}", find_firing_checks()),
         timeline("Node availability", AVAILABILITY)
             .about(
@@ -229,8 +256,8 @@ fn list_state() -> Vec<Panel> {
             .runbooks(&["node_unreachable", "node_failed", "node_suspected"]),
         tile("Slot conflicts", COUNT.warn_from(1.0, "red"))
             .about(
-                "Slots that two or more primaries claim: a split brain. Both may accept writes, and those \
-                 of one side will be lost.",
+                "Slots that two or more primaries claim: a split brain. Both sides may accept writes. The \
+                 writes of one side will be lost.",
             )
             .query("max(@slots_contested)")
             .runbooks(&["split_brain"])
@@ -238,7 +265,7 @@ fn list_state() -> Vec<Panel> {
         tile("Spare votes", COUNT.warn_below(1.0, "red").states(&[("0", "0", "orange")]))
             .about(
                 "Voting primaries that reach each other, minus the votes that a failover needs. Below 0, \
-                 no failover can happen. At 0, one more failure is enough for that.",
+                 no failover can happen. At 0, one more failed primary prevents all failovers.",
             )
             .query("max(@voting_primaries_reachable - @quorum_size)")
             .runbooks(&["quorum_lost", "node_failed"])

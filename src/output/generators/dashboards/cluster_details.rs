@@ -20,9 +20,9 @@ pub(super) fn list_slots() -> Vec<Panel> {
     vec![
         tile("Service, 30 days", PERCENT.decimals(3))
             .about(
-                "Share of the observed slot-seconds that were served, and how much of the 30 days an \
-                 exporter has observed. Nothing is known about the other time. Exporters that replace \
-                 each other add up, and a pair counts once.",
+                "*Served*: the share of the observed time in which the slots were served, as an average \
+                 of all slots. *Time observed*: how much of the 30 days an exporter has observed. Nothing \
+                 is known about the other time. Time that two exporters have observed counts once.",
             )
             .series("served", format!("clamp_min(1 - {}, 0)", measure_unserved_share()))
             .series_as(
@@ -36,8 +36,8 @@ pub(super) fn list_slots() -> Vec<Panel> {
             PERCENT.decimals(0).warn_below(0.0, "orange").states(&[("0", "used up", "orange")]),
         )
         .about(
-            "What the objective at the top of this dashboard still allows in the observed time of \
-             these 30 days. It is used up if the service is below the objective.",
+            "Share of the allowed downtime that is left. The objective at the top of this dashboard sets \
+             that downtime. Only the observed time of the last 30 days counts.",
         )
         .query(format!("clamp_min(1 - {} / (1 - $objective / 100), 0)", measure_unserved_share()))
         .runbooks(&["slots_interrupted"]),
@@ -128,8 +128,8 @@ pub(super) fn list_topology() -> Vec<Panel> {
             .runbooks(&["failover_happened"]),
         graph("Voting primaries", COUNT)
             .about(
-                "All voting primaries, and those that reach each other. No failover can happen while \
-                 these are below the red line.",
+                "All voting primaries, and those that reach each other. No failover can happen while the \
+                 line *reachable* is below the red line.",
             )
             .series("voting primaries", peak(ALL, "@voting_primaries"))
             .series("reachable", "max(min_over_time(@voting_primaries_reachable[$__rate_interval]))")
@@ -255,8 +255,8 @@ pub(super) fn list_bus() -> Vec<Panel> {
             .series("{{type}}", sum("type", burst_rate("redis_node, type", "@node_bus_messages_sent_total"))),
         graph("Failed bus links", COUNT)
             .about(
-                "Links that are down, and links that were closed within 5 minutes because their send \
-                 buffer exceeded `cluster-link-sendbuf-limit`, all nodes.",
+                "Bus links of all nodes. *Down*: links that are down. *Closed*: links that were closed \
+                 within 5 minutes, because their send buffer exceeded `cluster-link-sendbuf-limit`.",
             )
             .series("down", sum(ALL, peak(NODE, "@node_bus_links_down")))
             .series("closed", sum(ALL, max(NODE, "increase(@node_bus_links_closed_total[5m])")))

@@ -1,5 +1,6 @@
 //! The dashboard of all clusters.
 
+use super::cluster_state::{FailingCommands, find_verdict, find_worst_verdict};
 use super::panel::*;
 use super::queries::*;
 use super::shared_panels::*;
@@ -24,10 +25,6 @@ pub(super) fn list_sections() -> Vec<Section> {
     ]
 }
 
-fn find_verdicts() -> String {
-    max(CLUSTER, SCOPE.keep_best("@verdict"))
-}
-
 /// Adds up minutes, because `increase` over the whole range is wrong for exporters that replace each other.
 fn count_failovers() -> String {
     let in_a_minute = count_events(CLUSTER, "@failovers_total").replace("$__interval", "1m");
@@ -42,15 +39,15 @@ fn list_first_screen() -> Vec<Panel> {
             .width(3),
         tile("P1: act now", COUNT.warn_from(1.0, "red"))
             .about("Clusters with at least one P1.")
-            .query(sum(ALL, format!("{} >= bool {VERDICT_P1}", find_verdicts())))
+            .query(sum(ALL, format!("{} >= bool {VERDICT_P1}", find_verdict(SCOPE))))
             .width(3),
         tile("P2: within the hour", COUNT.warn_from(1.0, "orange"))
             .about("Clusters whose highest priority is P2.")
-            .query(sum(ALL, format!("{} == bool {VERDICT_P2}", find_verdicts())))
+            .query(sum(ALL, format!("{} == bool {VERDICT_P2}", find_verdict(SCOPE))))
             .width(3),
         tile("P3: next business day", COUNT.warn_from(1.0, "yellow"))
             .about("Clusters whose highest priority is P3.")
-            .query(sum(ALL, format!("{} == bool {VERDICT_P3}", find_verdicts())))
+            .query(sum(ALL, format!("{} == bool {VERDICT_P3}", find_verdict(SCOPE))))
             .width(3),
         tile("Unknown", COUNT.warn_from(1.0, "purple"))
             .about(
@@ -65,13 +62,13 @@ fn list_first_screen() -> Vec<Panel> {
             .width(3),
         tile("Exporters down", COUNT.warn_from(1.0, "orange"))
             .about(
-                "Exporters that Prometheus cannot scrape. While one of a pair still works, the other \
-                 panels are complete. Counts as a P2.",
+                "Exporters that Prometheus cannot scrape. That counts as a P2. The other panels are \
+                 complete as long as one exporter of each cluster works.",
             )
             .query(EXPORTERS_DOWN)
             .width(3),
         tile("Oldest poll", POLL_AGE)
-            .about("Age of the last poll of the cluster where it is oldest. Above 120 s it counts as a P2.")
+            .about("Longest time since the last poll of any cluster. Above 120 s it counts as a P2.")
             .query(max(ALL, LAST_POLL))
             .width(3),
         build_cluster_table(),
@@ -80,7 +77,7 @@ fn list_first_screen() -> Vec<Panel> {
             .about("Highest priority that fired in each cluster: P1, P2, P3, unknown or ok.")
             .series(
                 "{{redis_cluster}}",
-                format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", SCOPE.best_peak(CLUSTER, "@verdict")),
+                format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", find_worst_verdict(SCOPE)),
             ),
     ]
 }
@@ -90,25 +87,19 @@ fn build_cluster_table() -> Panel {
         CLUSTER,
         sum("redis_cluster, redis_node", present_rate("redis_cluster, redis_node, type", GOSSIP)),
     );
+    let FailingCommands { requests, slots, harm_or_zero } = FailingCommands::new(SCOPE);
+
     table("Clusters, worst first", 8)
         .about(
-            "*Failing*: share of the requests that fail, or whether they are delayed or at risk. \
-             *Uncovered*, *Conflicts*: slots. *Lag*, *Fragmentation*, *Gossip*, *Memory*: of the \
-             worst node. *Of limit*: its gossip as a share of the limit. *Failovers*: in the time \
-             range. *Unknown*: checks without a result. *Last poll*: its age, orange above 120 s.",
+            "*Failing*: the share of the requests that fail, or else whether requests are delayed or at \
+             risk. *Uncovered* and *Conflicts* count slots. *Lag*, *Fragmentation*, *Gossip* and *Memory* \
+             show the worst node. *Of limit*: the gossip of that node as a share of the rate from which a \
+             check fires. *Failovers*: their number in the time range. *Unknown*: the number of checks \
+             without a result. *Last poll*: its age, which is orange above 120 s.",
         )
-        .column("Verdict", 135, VERDICT, format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", find_verdicts()))
+        .column("Verdict", 135, VERDICT, format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", find_verdict(SCOPE)))
         .label("Cluster", 0, CLUSTER_LINK, "redis_cluster")
-        .column(
-            "Failing",
-            90,
-            FAILING,
-            format!(
-                "{} or {} > 0 or 2 * {KNOWN}",
-                max(CLUSTER, SCOPE.keep_best(FAILING_OR_HARMED)),
-                min(CLUSTER, FAILING_SLOTS)
-            ),
-        )
+        .column("Failing", 90, FAILING, format!("{requests}\nor {slots}\nor {harm_or_zero}\nor 2 * {KNOWN}"))
         .column(
             "Uncovered",
             95,
@@ -192,7 +183,7 @@ fn list_load() -> Vec<Panel> {
             .limit("memory_used_ratio")
             .width(6),
         graph("Highest replication lag", BYTES)
-            .about("Of all replicas, by cluster. The dashboard of a cluster has the limit of each replica.")
+            .about("Highest lag of a replica, by cluster. The dashboard of a cluster shows from which lag a check fires.")
             .series(
                 "{{redis_cluster}}",
                 max(

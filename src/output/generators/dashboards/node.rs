@@ -88,8 +88,9 @@ fn list_first_screen() -> Vec<Panel> {
         finish_lag(
             graph("Replication lag", BYTES)
                 .about(
-                    "Bytes that this node is behind its primary, or that its replicas are behind it. It \
-                     is unknown during a full sync. The orange line is the limit of the replica.",
+                    "Bytes that this node is behind its primary, or that its replicas are behind this \
+                     node. The lag is unknown during a full sync. The orange line is the lag from which a \
+                     check fires.",
                 )
                 .series(
                     "{{redis_node}}",
@@ -115,8 +116,8 @@ fn build_finding_table() -> Panel {
 
     start_problem_table("Findings about this node", 6)
         .about(
-            "Current problems of this node, highest priority first (P1, P2, P3). The dashboard of the \
-             cluster has those about the whole cluster.",
+            "Current problems of this node, highest priority first (P1, P2, P3). Problems of the whole \
+             cluster are on the dashboard of the cluster.",
         )
         .label("Problem", 0, PROSE, "headline")
         .column("Since", 115, TIME, format!("1000 * bottomk by (check) (1, {rows})"))
@@ -131,8 +132,8 @@ fn list_state() -> Vec<Panel> {
     vec![
         table("Node details", 4)
             .about(
-                "Attributes of the node, and the error if it does not reply; the attributes are the last \
-                 known ones then.",
+                "Attributes of the node. If the node does not reply, the table has the error and the last \
+                 known attributes.",
             )
             .query(ATTRIBUTES)
             .query("topk(1, max by (redis_node, error) (@node_ask_error unless on () @node_up == 1))")

@@ -71,9 +71,17 @@ impl DashboardScope {
 
     /// The highest value since the previous point, according to the exporters that saw best at that time.
     pub(super) fn best_peak(self, by: &str, gauge: &str) -> String {
-        let best = self
-            .keep_best_by(&format!("({})", read_half_minute("max", gauge)), "min_over_time(@view_rank[1m])");
-        format!("max_over_time({}{HALF_MINUTES})", aggregate("max", by, &best))
+        format!("max_over_time({}{HALF_MINUTES})", max(by, self.keep_best_of_half_minute(gauge)))
+    }
+
+    /// The highest value of each of the exporters that saw best in the last half minute.
+    pub(super) fn keep_best_of_half_minute(self, gauge: &str) -> String {
+        self.keep_best_by(&format!("({})", read_half_minute("max", gauge)), "min_over_time(@view_rank[1m])")
+    }
+
+    /// The labels that give one series for each cluster of the dashboard, for the argument `by`.
+    pub(super) fn by_cluster(self) -> &'static str {
+        if self == Self::Fleet { CLUSTER } else { ALL }
     }
 }
 
@@ -92,12 +100,6 @@ pub(super) const OF_PRIMARIES: &str = " and on (redis_node) @node_slots_owned > 
 pub(super) const IF_SEEN: &str = " and on () max_over_time(@view_rank[$__rate_interval]) > 0";
 
 pub(super) const GOSSIP: &str = r#"@node_bus_messages_sent_total{type!~"publish.*"}"#;
-pub(super) const FAILING_REQUESTS: &str = r#"@impact_commands_ratio{effect="commands_fail"}"#;
-pub(super) const FAILING_SLOTS: &str = r#"@impact_slots_ratio{effect="commands_fail"}"#;
-
-/// The values of the style `FAILING`: the share of failed requests, or a code for harm that this share lacks.
-pub(super) const FAILING_OR_HARMED: &str =
-    r#"(2 + (@uncounted_harm > 0) or ignoring (effect) @impact_commands_ratio{effect="commands_fail"})"#;
 
 pub(super) const MEMORY_USAGE: &str = "@node_memory_used_bytes / (@node_memory_limit_bytes > 0)";
 pub(super) const PEAK_MEMORY_USAGE: &str =

@@ -25,9 +25,9 @@ pub(super) fn finish_lag(panel: Panel, limits: String) -> Panel {
 pub(super) fn finish_gossip(panel: Panel) -> Panel {
     panel
         .about(
-            "Cluster bus messages sent per second, without those published by applications. The lower \
-             dashed line is the most that a healthy node sends at this cluster size and node timeout. \
-             The yellow line is the limit.",
+            "Cluster bus messages sent per second, without the messages that applications publish. The \
+             lower dashed line is the most that a healthy node sends at this cluster size and node \
+             timeout. The yellow line is the rate from which the check fires.",
         )
         .series_as(Look::Line("text"), "expected", "max(@bus_messages_expected_per_second)")
         .series_as(Look::Line("yellow"), "limit", "max(@bus_messages_limit_per_second)")
