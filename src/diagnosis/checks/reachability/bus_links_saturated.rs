@@ -141,7 +141,7 @@ fn list_signs(context: &Context<'_>, queue: &BusQueue, full_buffer: Option<Fulle
     if let Some(links) = queue.closed_links {
         let count = format_count_with(links.count, "link was", "links were");
         let span = format_seconds(links.seconds + context.interval.as_secs_f64());
-        signs.push(format!("{count} closed at the limit within {span}"));
+        signs.push(format!("{count} closed with a full send buffer within {span}"));
     }
     if let Some(ping) = queue.late_ping {
         signs.push(format!(

@@ -83,9 +83,9 @@ fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Findi
         details.has_stopped_applying && is_paused(replica) && has_lagged_from_the_start(context, replica);
 
     let ending = if lag.bytes > limit {
-        format!("The limit is {}.", format_bytes(limit))
+        format!("The alert threshold for the lag is {}.", format_bytes(limit))
     } else if is_old {
-        format!("The limit is {}.", format_seconds(max_age))
+        format!("The alert threshold for the lag is {}.", format_seconds(max_age))
     } else if may_be_old {
         "The pause began before the first poll.".to_owned()
     } else {

@@ -98,7 +98,9 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
     }
 
     let (_, lowest) = exceeded.into_iter().min()?;
-    let ending = format!("The limit is {lowest}. If the link breaks, the replica needs a full sync.");
+    let ending = format!(
+        "The alert threshold for the lag is {lowest}. If the link breaks, the replica needs a full sync."
+    );
     let finding = start_finding(context, replica, &ending)
         .with_evidence("behind", Seconds(lag.seconds))
         .with_evidence("limit", Bytes(absolute))

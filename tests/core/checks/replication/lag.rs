@@ -16,8 +16,8 @@ fn replica_beyond_the_backlog_is_reported() {
         finding.summary,
         format!(
             "Replica {} lags 600.0 kB behind its primary 10.0.0.1:6379. Cause: either the link is too slow, or the replica is \
-             held up by a disk, a processor, swap or clients. The limit is 524.3 kB, because the backlog has 1.0 MB. If the link breaks, \
-             the replica needs a full sync.",
+             held up by a disk, a processor, swap or clients. The alert threshold for the lag is 524.3 kB, because the \
+             backlog has 1.0 MB. If the link breaks, the replica needs a full sync.",
             label(&healthy(), "r1")
         )
     );

@@ -36,7 +36,7 @@ fn slow_link_is_named_with_both_rates_and_the_time_until_it_is_closed() {
     // The soft limit of 67.1 MB is 164 s away, and may be exceeded for 60 s.
     let summary = "the link carries less (500.0 kB/s) than is written (800.0 kB/s, before 1.0 kB/s), and the replica is idle. \
                    The lag grows by 300.0 kB/s. The primary will close the link in about 4 min, because of its output buffer \
-                   limit. The limit is 10.0 MB.";
+                   limit. The alert threshold for the lag is 10.0 MB.";
     assert_eq!(describe(&checked), ("link_is_too_slow", summary));
     checked.assert_steps("replication_lag_critical", &["Slow down the job", "Give the link"]);
 }
@@ -73,7 +73,8 @@ fn pause_is_named_whether_the_server_reports_it_or_not() {
         }
         let checked = stream.poll(NOT_APPLIED, 12);
         let summary = "it is paused by CLIENT PAUSE, and has received 24.0 MB that it does not apply. The lag grows by \
-                       400.0 kB/s. The link stays up, and the writes fill the memory of the replica. The limit is 10.0 MB.";
+                       400.0 kB/s. The link stays up, and the writes fill the memory of the replica. The alert threshold \
+                       for the lag is 10.0 MB.";
         assert_eq!(describe(&checked), ("replica_is_paused", summary));
         let advice = commands(&checked, "replication_lag_critical");
         assert!(advice.len() == 1 && advice[0].contains("-h 10.0.0.4 -p 6379 CLIENT UNPAUSE"), "{advice:?}");
