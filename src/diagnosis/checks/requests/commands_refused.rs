@@ -14,6 +14,7 @@
 
 mod cluster_state;
 pub(super) mod paused_writes;
+mod required_replicas;
 mod scope;
 
 use super::failure_causes::{evaluate_requests, find_uncounted_errors};
@@ -23,6 +24,7 @@ use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_hidden_owners;
 use rce_trackers::requests::ErrorLevel;
+use required_replicas::with_lower_requirement;
 use scope::{RefusalScope, find_refusal_scope};
 
 pub static CHECK: Check = check! {
@@ -141,6 +143,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
             explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)
                 .into()
         }
+        [("NOREPLICAS", ..), ..] => with_lower_requirement(context, node, finding).into(),
         _ => finding.into(),
     }
 }

@@ -1,11 +1,12 @@
 //! Commands that nodes refuse or redirect.
 
 use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, map, poll_all, poll_once, poll_twice};
-use crate::common::scenario::analyze_second;
+use crate::common::scenario::{analyze_second, commands};
 use crate::common::simulated_cluster::Cluster;
 
 #[test]
@@ -107,4 +108,46 @@ fn refused_pings_of_a_replica_are_no_refused_clients() {
 fn writes_that_are_refused_after_a_failed_save_have_their_own_steps() {
     let checked = poll_twice(&healthy(), &healthy().info("m1", "errorstat_MISCONF", "count=50"));
     assert_eq!(checked.finding("commands_refused").situation, "saving_fails");
+}
+
+/// Gives a primary a value of `min-replicas-to-write`, and the number of its replicas that count for it.
+fn require_replicas(cluster: Cluster, primary: &str, required: &str, connected: &str) -> Cluster {
+    cluster.setting(primary, "min-replicas-to-write", required).info(
+        primary,
+        "min_slaves_good_slaves",
+        connected,
+    )
+}
+
+fn fail(name: &str) -> Cluster {
+    healthy().kill(name).seen_by_all(name, FailureFlag::Fail)
+}
+
+#[test]
+fn setting_that_demands_more_replicas_than_the_shard_has_is_lowered_and_not_set_back() {
+    let not_read_yet = healthy().info("m1", "min_slaves_good_slaves", "1");
+    for (cluster, value) in [
+        (require_replicas(healthy(), "m1", "2", "1"), 1),
+        (not_read_yet, 1),
+        (require_replicas(fail("r1"), "m1", "2", "0"), 0),
+    ] {
+        let checked = poll_twice(&cluster, &cluster.clone().info("m1", "errorstat_NOREPLICAS", "count=50"));
+
+        checked
+            .assert_steps("commands_refused", &["Set `min-replicas-to-write`", "Decide how many replicas"]);
+        let commands = commands(&checked, "commands_refused");
+        assert!(commands[0].ends_with(&format!("CONFIG SET min-replicas-to-write {value}")), "{commands:?}");
+    }
+}
+
+#[test]
+fn steps_for_refused_writes_wait_for_a_node_that_can_return_as_a_replica() {
+    for (cluster, primary) in [(fail("r1"), "m1"), (fail("m1").promote("r1"), "r1")] {
+        let cluster = require_replicas(cluster, primary, "1", "0");
+
+        let checked =
+            poll_twice(&cluster, &cluster.clone().info(primary, "errorstat_NOREPLICAS", "count=50"));
+
+        assert_eq!(checked.finding("commands_refused").situation, "replicas_are_missing", "{primary}");
+    }
 }

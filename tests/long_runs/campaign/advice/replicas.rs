@@ -162,6 +162,12 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.await_reply(&stage.primary, "INFO replication", "online");
         stage.finish()
     }),
+    Scenario("commands_refused shard_has_too_few_replicas", |name| {
+        let stage = Stage::new(name, without_failover().conf("min-replicas-to-write 1"));
+        stage.change(&stage.primary, "CONFIG SET min-replicas-to-write 2");
+        let _client = stage.keep_sending("SET {06S} 1");
+        stage.finish()
+    }),
     Scenario("replication_lag replica_is_paused", |name| {
         let stage = Stage::with_config(name, without_failover(), "limits: {replication_lag_seconds: 3s}");
         stage.change(&stage.replica, "CLIENT PAUSE 300000 WRITE");
