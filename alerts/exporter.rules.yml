@@ -87,7 +87,7 @@ groups:
           summary: "Exporter older than the rules: no alert about the health of a cluster can fire."
           description: >-
             {{ $labels.redis_cluster }} has no exporter that reports which alerts are due. First: upgrade the exporter to 0.3 or later, or load
-            the rules of its version. If it is new, check that no relabeling drops its metrics.
+            the rules of its version. If the exporter is newer than that, check that no relabeling drops its metrics.
           runbook_url: '{{ $externalURL }}/targets'
 
       # Condition: All checks of a cluster are unknown on one exporter, or its poll loop keeps panicking.
@@ -112,8 +112,8 @@ groups:
           summary: "Stale results: an exporter replies, but has stopped polling a cluster."
           description: >-
             {{ $labels.redis_cluster }}: the results of {{ $labels.instance }} are minutes old or missing, and so are its alerts. First:
-            read the log of the exporter. If it contains a panic, go back to the previous version and report it; otherwise restart the
-            exporter.
+            read the log of the exporter. If the log has a panic, go back to the previous version, and report the panic. Otherwise
+            restart the exporter.
           runbook_url: '{{ or $labels.exporter_url (print `http://` $labels.instance) }}/-/healthy'
 
       # Condition: One exporter reaches a cluster, and another does not. An exporter that has stopped polling does not count.
@@ -195,8 +195,8 @@ groups:
         annotations:
           summary: "Too many findings: some are missing from the metrics."
           description: >-
-            {{ $labels.redis_cluster }} has {{ $value }} findings without a series. Every check still has its alert, but some nodes are missing
-            there. First: open the status page, which lists all findings.
+            {{ $labels.redis_cluster }} has {{ $value }} findings without a series. Every check still has its alert. But some affected nodes
+            are missing from rediscluster_finding. First: open the status page, which lists all findings.
           runbook_url: >-
             {{ with query (printf `rediscluster_up{redis_cluster=%q}` $labels.redis_cluster) }}
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
@@ -226,10 +226,10 @@ groups:
           priority: P2
           severity: warning
         annotations:
-          summary: "Memory full soon: at the current growth, a node reaches its limit within 4 hours."
+          summary: "Memory full soon: at the current growth, a node reaches its memory limit within 4 hours."
           description: >-
-            {{ $labels.redis_cluster }}, node {{ $labels.redis_node }},
-            {{ humanizePercentage $value }} in 4 hours if it keeps growing as during the last one. First: find out which application
+            {{ $labels.redis_cluster }}: in 4 hours, {{ $labels.redis_node }} will need {{ humanizePercentage $value }} of its memory limit. This
+            forecast continues the growth of the last hour. First: find out which application
             writes so much, or raise maxmemory if the host has free memory.
           runbook_url: >-
             {{ with query (printf `rediscluster_up{redis_cluster=%q}` $labels.redis_cluster) }}
@@ -271,7 +271,7 @@ groups:
         annotations:
           summary: "Invalid configuration: an exporter rejected it and still uses the previous one."
           description: >-
-            {{ $labels.instance }} could not reload its configuration. First: run redis-cluster-exporter config check with the new file; it
+            {{ $labels.instance }} could not reload its configuration. First: run redis-cluster-exporter config check with the new file. It
             lists all errors with their lines.
           runbook_url: '{{ or $labels.exporter_url (print `http://` $labels.instance) }}/'
 

@@ -144,7 +144,7 @@ tests:
           - exp_labels: { instance: 'rce-1:19121', redis_cluster: orders, priority: P2, severity: warning }
             exp_annotations:
               summary: "Stale results: an exporter replies, but has stopped polling a cluster."
-              description: "orders: the results of rce-1:19121 are minutes old or missing, and so are its alerts. First: read the log of the exporter. If it contains a panic, go back to the previous version and report it; otherwise restart the exporter."
+              description: "orders: the results of rce-1:19121 are minutes old or missing, and so are its alerts. First: read the log of the exporter. If the log has a panic, go back to the previous version, and report the panic. Otherwise restart the exporter."
               runbook_url: http://rce-1:19121/-/healthy
 
   - name: the poll loop of a cluster panics with every poll from the first one on, that of another panicked once
@@ -247,7 +247,7 @@ tests:
           - exp_labels: { redis_cluster: orders, priority: P3, severity: info }
             exp_annotations:
               summary: "Too many findings: some are missing from the metrics."
-              description: "orders has 7 findings without a series. Every check still has its alert, but some nodes are missing there. First: open the status page, which lists all findings."
+              description: "orders has 7 findings without a series. Every check still has its alert. But some affected nodes are missing from rediscluster_finding. First: open the status page, which lists all findings."
               runbook_url: http://rce-1:19121/clusters/orders
 
   - name: memory grows where nothing may be evicted (with a failed scrape), where something may, and where there is room
@@ -280,8 +280,8 @@ tests:
         exp_alerts:
           - exp_labels: { redis_cluster: orders, redis_shard: sa, redis_node: 'a:1', priority: P2, severity: warning }
             exp_annotations:
-              summary: "Memory full soon: at the current growth, a node reaches its limit within 4 hours."
-              description: "orders, node a:1, 204% in 4 hours if it keeps growing as during the last one. First: find out which application writes so much, or raise maxmemory if the host has free memory."
+              summary: "Memory full soon: at the current growth, a node reaches its memory limit within 4 hours."
+              description: "orders: in 4 hours, a:1 will need 204% of its memory limit. This forecast continues the growth of the last hour. First: find out which application writes so much, or raise maxmemory if the host has free memory."
               runbook_url: http://rce-1:19121/runbooks/memory_exhaustion
 
   - name: polls overrun, and hardly ever
@@ -308,7 +308,7 @@ tests:
           - exp_labels: { instance: 'rce-1:19121', priority: P3, severity: info }
             exp_annotations:
               summary: "Invalid configuration: an exporter rejected it and still uses the previous one."
-              description: "rce-1:19121 could not reload its configuration. First: run redis-cluster-exporter config check with the new file; it lists all errors with their lines."
+              description: "rce-1:19121 could not reload its configuration. First: run redis-cluster-exporter config check with the new file. It lists all errors with their lines."
               runbook_url: http://rce-1:19121/
       - { eval_time: 30m, alertname: RedisClusterExporterWebConfigRefused, exp_alerts: [] }
       - eval_time: 31m
@@ -349,7 +349,7 @@ tests:
           - exp_labels: { redis_cluster: orders, priority: P2, severity: warning }
             exp_annotations:
               summary: "Exporter older than the rules: no alert about the health of a cluster can fire."
-              description: "orders has no exporter that reports which alerts are due. First: upgrade the exporter to 0.3 or later, or load the rules of its version. If it is new, check that no relabeling drops its metrics."
+              description: "orders has no exporter that reports which alerts are due. First: upgrade the exporter to 0.3 or later, or load the rules of its version. If the exporter is newer than that, check that no relabeling drops its metrics."
               runbook_url: http://prometheus:9090/targets
 
   - name: exporters of 0.1 and 0.2 stop polling, and a new one polls rarely
