@@ -64,7 +64,9 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
 
     let node = orphans.server.target.clone();
     session.watch(&node, Reliance::Role).await?;
-    let slots = import_foreign_slots(session, &mut orphans.server, &orphans.table, &orphans.foreign).await?;
+    let slots =
+        import_foreign_slots(session, &mut orphans.server, &orphans.table, &orphans.foreign, &SlotSet::all())
+            .await?;
     let slots = slots.union(&orphans.abandoned);
     session.add_marks(&node, &orphans.abandoned);
     check_owners(session, id, &slots)?;

@@ -1,7 +1,7 @@
 //! Packs commands, and records whether one of them can change a server.
 
 /// The commands that change nothing. Any other one needs the consent of the person.
-const READS: [&[&str]; 25] = [
+const READS: [&[&str]; 26] = [
     &["EXISTS"],
     &["DUMP"],
     &["PEXPIRETIME"],
@@ -14,6 +14,7 @@ const READS: [&[&str]; 25] = [
     &["CLUSTER", "MYID"],
     &["CLUSTER", "NODES"],
     &["CLIENT", "INFO"],
+    &["CLIENT", "LIST"],
     &["CONFIG", "GET"],
     &["FUNCTION", "DUMP"],
     &["FUNCTION", "LIST"],

@@ -3,6 +3,7 @@
 pub(super) mod arrival;
 mod decision;
 mod files;
+mod outcome;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -11,7 +12,7 @@ use std::time::Duration;
 use super::error::{RepairError, Result};
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
-use files::{Files, is_saved_by_group};
+use files::{Files, escape_dash, is_saved_by_group};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -23,9 +24,10 @@ use rce_diagnosis::operations::decision::{Announcement, Refusal};
 use rce_diagnosis::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
 use rce_diagnosis::operations::nodes::find_target;
 use rce_diagnosis::operations::rejoin::absent::has_returned;
+use rce_diagnosis::operations::rejoin::links::{Protection, find_primary_to_hold};
 use rce_diagnosis::operations::rejoin::{
-    describe_membership, describe_missed_hold, have_requested_full_syncs, is_outdated_primary,
-    list_endangered_nodes, list_possible_holders, needs_replicas_to_write,
+    describe_membership, have_requested_full_syncs, is_outdated_primary, list_endangered_nodes,
+    list_possible_holders, needs_replicas_to_write,
 };
 
 /// How long a replica takes to call its primary. It tries once a second.
@@ -33,6 +35,32 @@ const REQUEST_WAIT: Duration = Duration::from_secs(3);
 
 /// Saves the nodes that wait for a full sync with keys, restores the missing keys, and releases the holds of the shard.
 pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()> {
+    let arguments = Rejoin { file: arguments.file.as_deref().map(escape_dash), ..arguments.clone() };
+    let mut files = Files::new(&arguments);
+    let result = bring_back(session, &mut files).await;
+
+    let has_not_begun = result.as_ref().is_err_and(|error| {
+        error.needs_other_login()
+            || matches!(error, RepairError::Cancelled | RepairError::Invalid(_))
+            || matches!(error, RepairError::Refused(Refusal::UnknownNode(_) | Refusal::AmbiguousNode(_)))
+    });
+    let leaves_files = !has_not_begun && !session.terminal.is_dry_run;
+    let left = if leaves_files { outcome::leave_file(session, &mut files).await } else { Ok(()) };
+
+    let missed_keys = result?;
+    if leaves_files {
+        outcome::record_ends(session, &files, missed_keys.is_some()).await;
+    }
+
+    let Some(text) = missed_keys else { return left };
+    session.set_way_forward([]);
+    Err(RepairError::Failed(text))
+}
+
+/// Lets the node of the call and all saved nodes sync. Returns the text about keys that the node has deleted before they were saved.
+async fn bring_back(session: &mut Session, files: &mut Files<'_>) -> Result<Option<String>> {
+    let arguments = files.arguments;
+
     // Before the wait, so that a signal finds the holds to name.
     find_holders(session, arguments).await?;
     if session.rejoin_group.is_some() {
@@ -51,22 +79,28 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
         wait_for_loading_nodes(session, id).await?;
     }
 
-    let held = find_holders(session, arguments).await?;
-    let mut nodes = BTreeSet::from_iter(node);
-    let unprotected = node.and_then(|id| describe_missed_hold(&session.view, id, &held));
+    let protection = node.map(|id| find_protection(session, id)).unwrap_or_default();
+    let deleted_keys = node.and_then(|id| outcome::describe_deleted_keys(session, arguments, id));
+    let mut held = find_holders(session, arguments).await?;
+    let late_hold = find_late_hold(session, node, &held).await?;
+    let is_hold_late = late_hold.is_some();
+    held.extend(late_hold);
+
+    files.named = node;
+    files.holders = held.iter().map(|(holder, _)| holder.clone()).collect();
     if held.is_empty() && node.is_some_and(|id| is_saved_by_group(session, id)) {
         session.print("Its keys are saved, and the hold has ended.");
     } else if held.is_empty() {
         session.print("No server of the shard holds back a full sync, so no key is saved or restored.");
-    } else {
-        nodes.extend(rescue(session, arguments, &held, node).await?);
+    } else if let Err(error) = rescue(session, files, &held).await {
+        if !is_hold_late || !has_lost_race(session, files, &error).await {
+            return Err(error);
+        }
+        // The other nodes are still to be saved, and the holds to be ended.
+        rescue(session, files, &held).await?;
     }
 
-    if let Some(text) = unprotected {
-        session.set_way_forward([]);
-        return Err(RepairError::Failed(text));
-    }
-    if node.is_none() {
+    let Some(node) = node else {
         let again = held
             .iter()
             .map(|(holder, _)| format!(" Before it returns, run `repair hold {}` again.", quote(holder)));
@@ -75,12 +109,61 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
             arguments.node,
             String::from_iter(again)
         )));
-    }
+    };
 
-    for id in nodes {
+    for id in BTreeSet::from_iter(files.saved.iter().copied().chain([node])) {
         prove_membership(session, id).await?;
     }
-    Ok(())
+    let missed_keys = outcome::describe_missed_keys(session, files, node, protection).await;
+    Ok(missed_keys.or(deleted_keys))
+}
+
+/// What has protected the keys of a node that has returned. With `--each`, an earlier call may have ended its hold already.
+fn find_protection(session: &Session, id: NodeId) -> Protection {
+    let at_arrival = session.rejoin_group.as_ref().and_then(|group| group.find_node(id));
+    match at_arrival.map(|node| node.protection) {
+        None | Some(Protection::None) => session
+            .view
+            .member(id)
+            .map(|node| Protection::from_member(&session.view, node))
+            .unwrap_or_default(),
+        Some(protection) => protection,
+    }
+}
+
+/// The primary without a hold that the node of the call is about to copy, with its settings. After a reshard or another failover,
+/// that is not the primary which the steps have held.
+async fn find_late_hold(
+    session: &Session,
+    node: Option<NodeId>,
+    held: &[(Target, SyncSettings)],
+) -> Result<Option<(Target, SyncSettings)>> {
+    let unsaved = node.filter(|id| !is_saved_by_group(session, *id)).and_then(|id| session.view.member(id));
+    let primary = unsaved.and_then(|node| find_primary_to_hold(&session.view, node));
+    let Some(target) = primary.and_then(Member::replies_at) else { return Ok(None) };
+    if held.iter().any(|(holder, _)| holder == target) {
+        return Ok(None);
+    }
+
+    let settings = hold::read_settings(&mut session.connect(target).await?).await?;
+    Ok(Some((target.clone(), settings)))
+}
+
+/// Whether a save has failed because the full sync of the node had begun before its hold was set. It waits for the end of that sync.
+async fn has_lost_race(session: &mut Session, files: &Files<'_>, error: &RepairError) -> bool {
+    let Some(id) = files.named.filter(|id| !files.saved.contains(id)) else { return false };
+    if !matches!(error, RepairError::Failed(_) | RepairError::ErrorReply { .. }) {
+        return false;
+    }
+
+    let view = session.look().await;
+    let Some(node) = view.member(id).filter(|node| node.is_loading() || node.is_link_up()) else {
+        return false;
+    };
+    if let Some(target) = node.replies_at() {
+        session.stop_watching(target);
+    }
+    prove_membership(session, id).await.is_ok()
 }
 
 /// Fails if a node of `--each` has stayed away. The run has waited for it already.
@@ -178,21 +261,17 @@ async fn wait_for_loading_nodes(session: &mut Session, id: NodeId) -> Result<()>
     Ok(())
 }
 
-/// Asks the person, saves the endangered nodes, restores their keys, and releases the holds. Returns the saved nodes.
-/// `named` is the node of the call, if it has returned.
-async fn rescue(
-    session: &mut Session,
-    arguments: &Rejoin,
-    held: &[(Target, SyncSettings)],
-    named: Option<NodeId>,
-) -> Result<Vec<NodeId>> {
-    let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
+/// Asks the person, saves the endangered nodes, restores their keys, and releases the holds. A server in `held` that has no hold yet
+/// gets one first.
+async fn rescue(session: &mut Session, files: &mut Files<'_>, held: &[(Target, SyncSettings)]) -> Result<()> {
+    let arguments = files.arguments;
+    let named = files.named;
+    let holders = files.holders.clone();
     let have_requested = |view: &ClusterView| have_requested_full_syncs(view, &holders).then_some(());
     if have_requested(&session.view).is_none() {
         session.wait_for("the replicas to call their primary", REQUEST_WAIT, have_requested).await;
     }
 
-    let mut files = Files { arguments, holders: &holders, named, saved: Vec::new() };
     let first = files.create_next(session).await?;
     let name = first.as_ref().map(|file| &*file.writer.name);
     let announcement = announce(session, arguments, held, name, named.is_none()).await?;
@@ -200,25 +279,29 @@ async fn rescue(
         session.ask_separately();
     }
     let has_waited = session.confirm(&announcement).await?;
+    for (holder, settings) in held {
+        if !settings.is_hold() {
+            hold::hold(session, holder).await?;
+        }
+    }
     if has_waited {
         session.reach_cluster().await?;
     }
 
     let newest = files.save_all(session, first).await?;
-    let saved = files.saved;
+    let saved = &files.saved;
     let Some((restore, keys)) = newest else {
-        release_all(session, &holders, &saved).await?;
-        return Ok(saved);
+        return release_all(session, &holders, saved).await;
     };
 
     let path = PathBuf::from(&restore.source);
-    let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
+    let again = Operation::Rejoin(arguments.clone());
     session.set_way_forward([Operation::Restore(restore), again.clone()]);
 
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
     if needs_replicas_to_write(&session.view, &holders) {
-        release_all(session, &holders, &saved).await?;
-        for id in &saved {
+        release_all(session, &holders, saved).await?;
+        for id in saved {
             prove_membership(session, *id).await?;
         }
     }
@@ -232,15 +315,14 @@ async fn rescue(
         Err(error) if error.needs_other_login() => return Err(error),
         // The file has the keys now, and the shard needs its replicas.
         Err(error) => {
-            if let Err(release_error) = release_all(session, &holders, &saved).await {
+            if let Err(release_error) = release_all(session, &holders, saved).await {
                 session.print(release_error.to_string());
             }
             return Err(error);
         }
     }
 
-    release_all(session, &holders, &saved).await?;
-    Ok(saved)
+    release_all(session, &holders, saved).await
 }
 
 /// What the rescue will do. It also tests that the login may release the holds.
@@ -262,6 +344,14 @@ async fn announce(
         (false, None) => "No node waits for a full sync with keys. End the hold.".to_owned(),
     });
 
+    for (holder, now) in held.iter().filter(|(_, now)| !now.is_hold()) {
+        announcement =
+            announce_change(announcement, holder, *now, now.to_held(&session.view)).caution(format!(
+                "{holder} has no hold yet, so the full sync of {} can begin at any moment.",
+                arguments.node
+            ));
+    }
+
     let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
     let endangered = list_endangered_nodes(&session.view, &holders);
     for node in &endangered {
@@ -282,9 +372,10 @@ async fn announce(
             continue;
         }
 
+        let now = if now.is_hold() { *now } else { now.to_held(&session.view) };
         let wanted = now.to_released(&session.view);
         session.connect(holder).await?.check_permission(&now.to_commands(wanted)[0]).await?;
-        announcement = announce_change(announcement, holder, *now, wanted);
+        announcement = announce_change(announcement, holder, now, wanted);
     }
 
     if is_away {

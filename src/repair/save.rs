@@ -1,27 +1,42 @@
 //! The operation `save` with a file: copies the keys of a running node.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::time::Duration;
 
 use super::connection::Connection;
+use super::earlier_file::{EarlierFile, give_name_to_newer, require_similar_size};
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
-use super::key_file::file_reader::{Contents, KeyReader};
 use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
+use super::keys::claims::{Claims, fail_for_change};
 use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots};
 use super::keys::scanner::KeyScanner;
+use super::save_on_server::keep_hidden_keys;
 use super::session::Session;
 use super::terminal::Progress;
 use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::ClusterNodes;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::key_access::{find_importing_slots, find_readable_slots};
+use rce_diagnosis::operations::key_access::{find_assigned_slots, find_importing_slots, find_readable_slots};
+use rce_diagnosis::operations::rejoin::is_outdated_primary;
 use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 
-/// What a person can do if DUMP cannot read all keys.
-const USE_BGSAVE: &str = "`repair save` without a file lets the node save all keys on its own disk.";
+/// The setting with which a node serves reads although some slots have no owner in its table.
+const READS_WHEN_DOWN: &str = "cluster-allow-reads-when-down";
+
+/// How the keys in the slots of a node are read.
+#[derive(Default)]
+struct SlotAccess {
+    /// The slots that it lets a client read, and those of them that need `ASKING`.
+    readable: SlotSet,
+    importing: SlotSet,
+    /// The other slots with keys.
+    claims: Option<Claims>,
+}
 
 pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Result<()> {
     let [save, restore] = session.write_streams(node, path);
@@ -44,13 +59,11 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
 
     let mut announcement =
         Announcement::new(format!("Copy the {} of {target} to {}.", format_keys(announced), file.name));
-    let earlier = if newer.is_some() {
-        let _permit = session.reserve_transfer().await;
-        read_head(path).await.origin
-    } else {
-        None
-    };
-    let replaced = earlier.filter(|origin| origin.is_replaced_on(&session.view, &info));
+    let earlier = EarlierFile::examine(session, path).await;
+    let is_superseded =
+        earlier.as_ref().is_some_and(|earlier| is_superseded(&session.view, earlier, &target));
+    let protected = if is_superseded { None } else { earlier.and_then(|earlier| earlier.origin) };
+    let replaced = protected.filter(|origin| origin.is_replaced_on(&session.view, &info));
     let mut obstacle = replaced.map(|origin| {
         format!(
             "{} was saved from {origin}, and {target} has another replication history now. That file may have the only copy of some keys.",
@@ -80,8 +93,10 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
                 file.name
             )));
         }
-        let earlier = give_name_to_newer(&newer, path).await?;
-        session.print(format!("The earlier file is kept as {}.", earlier.display()));
+        if !is_superseded {
+            require_similar_size(&newer, path).await?;
+        }
+        give_name_to_newer(session, &newer, path)?;
         file.name = path.display().to_string();
     }
 
@@ -97,38 +112,21 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     Ok(())
 }
 
-/// What the first command of a file states; nothing if it is damaged.
-async fn read_head(path: &Path) -> Contents {
-    KeyReader::open(path).await.map(|reader| reader.contents).unwrap_or_default()
+/// Whether an earlier file gives up its name, whatever the new one has. The steps of a new incident need that name for their restore.
+fn is_superseded(view: &ClusterView, earlier: &EarlierFile, target: &Target) -> bool {
+    let has_incident = find_member(view, target).is_some_and(|node| {
+        if node.link().is_some() { !is_replicated(view, node) } else { is_outdated_primary(view, node) }
+    });
+    earlier.is_empty || (has_incident && !earlier.is_current)
 }
 
-/// Whether a file has earlier keys of the server at this address, as far as it states its origin.
-pub(super) async fn is_earlier_copy(session: &Session, path: &Path, server: &str, info: &Info) -> bool {
-    let _permit = session.reserve_transfer().await;
-    read_head(path)
-        .await
-        .origin
-        .is_none_or(|it| it.server == server && !it.is_replaced_on(&session.view, info))
+fn find_member<'a>(view: &'a ClusterView, target: &Target) -> Option<&'a Member> {
+    view.members.iter().find(|node| node.is_up() && node.replies_at() == Some(target))
 }
 
-/// The size of a file without its origin, which can be larger than a few keys.
-async fn measure_keys(path: &Path) -> std::io::Result<u64> {
-    Ok(fs::metadata(path)?.len().saturating_sub(read_head(path).await.head_bytes))
-}
-
-/// Lets a new file take the name of an earlier one, so that a list of steps can be repeated. Returns the new name of the earlier file.
-pub(super) async fn give_name_to_newer(newer: &Path, path: &Path) -> Result<PathBuf> {
-    let fail = |error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display()));
-    if measure_keys(newer).await.map_err(fail)? < measure_keys(path).await.map_err(fail)? / 2 {
-        return Err(RepairError::Failed(format!(
-            "The node may have lost keys: its copy {} is far smaller than the earlier {}, which keeps its name.",
-            newer.display(),
-            path.display()
-        )));
-    }
-    let earlier = name_with_time(path, "earlier");
-    fs::rename(path, &earlier).and_then(|()| fs::rename(newer, path)).map_err(fail)?;
-    Ok(earlier)
+/// Whether the primary of a node replies, and confirms that the node receives its writes.
+fn is_replicated(view: &ClusterView, node: &Member) -> bool {
+    view.primary_of(node).is_some_and(|primary| primary.is_up() && primary.is_replicated_by(node))
 }
 
 /// Adds the commands with which [`save_node`] reads this server.
@@ -146,19 +144,56 @@ pub(super) async fn announce(
             .caution(format!("Clients can read outdated values from {} until it is saved.", server.target));
     }
 
-    if info.text("cluster_enabled") == Some("1") && info.text("role") == Some("master") {
-        let table = server.read_table().await?;
-        if let keys @ 1.. = count_foreign_keys(server, &info, &table).await?.keys {
-            let command = format!(
-                "CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {} in foreign slots",
-                format_keys(keys)
-            );
-            announcement = announcement.send(&server.target, command);
-        }
+    if info.text("cluster_enabled") == Some("1") {
+        announcement = match announce_foreign_keys(announcement.clone(), server, &info).await {
+            // The replica counts no keys until it serves stale data.
+            Err(error) if error.has_code("MASTERDOWN") => announcement
+                .note(format!("If {} has keys of other shards, a script claims their slots.", server.target)),
+            result => result?,
+        };
     }
 
     Ok(announcement
         .send(&server.target, "SCAN, and for each key: MEMORY USAGE, DUMP, and its time of expiry"))
+}
+
+/// Adds the commands that read the keys in slots which the shard of a node does not own.
+async fn announce_foreign_keys(
+    mut announcement: Announcement,
+    server: &mut Connection,
+    info: &Info,
+) -> Result<Announcement> {
+    let target = server.target.clone();
+    let table = server.read_table().await?;
+    let foreign = count_foreign_keys(server, info, &table).await?;
+    let is_replica = info.text("role") != Some("master");
+
+    let has_other_owner =
+        foreign.slots.is_empty() || !foreign.slots.is_disjoint(&find_assigned_slots(&table));
+    if !is_replica && foreign.keys > 0 && has_other_owner {
+        let keys = format_keys(foreign.keys);
+        let command =
+            format!("CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {keys} in foreign slots");
+        announcement = announcement.send(&target, command);
+    }
+
+    let Some(claims) = Claims::find(server, info, &table, &foreign).await? else { return Ok(announcement) };
+    if claims.is_hiding_replica() {
+        announcement = announcement
+            .send(&target, "in one script, to list hidden keys: CLUSTER REPLICATE OWNER, and CLUSTER REPLICATE PRIMARY again")
+            .send(&target, "BGREWRITEAOF, only if it writes no AOF and hides keys in slots without an owner");
+    }
+    if is_replica && has_other_owner {
+        if !list_needed_settings(server, info).await?.contains(&READS_WHEN_DOWN) {
+            announcement = announcement.send(&target, format!("CONFIG SET {READS_WHEN_DOWN} yes"));
+        }
+        announcement = announcement
+            .caution(format!("{target} does not know the owners of some slots until their next ping."));
+    }
+    Ok(announcement.send(
+        &target,
+        "in one script, for keys outside the slots of its shard: CLUSTER ADDSLOTS, DUMP, CLUSTER DELSLOTS",
+    ))
 }
 
 /// Writes all keys and libraries of a server into the file, and returns the number of keys. It fails if any could be missing.
@@ -176,11 +211,98 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
     allow_reads(session, &mut server).await?;
 
     let is_in_cluster = before.text("cluster_enabled") == Some("1");
-    let slots = if is_in_cluster { Some(open_all_slots(session, &mut server, &before).await?) } else { None };
-    let mut scanner = KeyScanner::new(server, &before, session.terminal);
-    scanner.importing = slots.as_ref().map(|(_, importing)| importing.clone()).unwrap_or_default();
-    file.write_batch(&scanner.read_libraries(&before).await?).await?;
+    let mut access = SlotAccess::default();
+    if is_in_cluster {
+        access = open_all_slots(session, &mut server, &before).await?;
+    }
 
+    let mut scanner = KeyScanner::new(server, &before, session.terminal);
+    scanner.importing = access.importing;
+    scanner.skipped = access.claims.as_ref().map(|claims| claims.slots.clone()).unwrap_or_default();
+    file.write_batch(&scanner.read_libraries(&before).await?).await?;
+    write_batches(session, &mut scanner, file).await?;
+
+    let mut server = scanner.server;
+    if let Some(claims) = access.claims {
+        server = copy_claimed_keys(session, server, claims, file).await?;
+    }
+
+    if is_in_cluster && !access.readable.is_subset(&find_readable_slots(&server.read_table().await?)) {
+        return Err(fail_for_change(&server));
+    }
+
+    session.conclude("").await?;
+    // What cannot be undone now is tried again, and named, at the end of the run. The keys are complete in any case.
+    session.undo().await.unwrap_or_default();
+    Ok(file.keys - earlier_keys)
+}
+
+/// Writes the keys that a node gives out only while it claims their slots. Returns the connection.
+async fn copy_claimed_keys(
+    session: &mut Session,
+    mut server: Connection,
+    mut claims: Claims,
+    file: &mut KeyWriter,
+) -> Result<Connection> {
+    let target = server.target.clone();
+    let node = find_member(&session.view, &target);
+
+    // Listing the keys would interrupt a working link, and during each migration into the shard.
+    if claims.is_hiding_replica() && node.is_some_and(|node| is_replicated(&session.view, node)) {
+        session.print(format!(
+            "Caution: {target} hides {} in slots that its shard does not own, and the file lacks them. Its primary has the same \
+             keys, so save that node to get them.",
+            format_keys(claims.hidden_keys)
+        ));
+        return Ok(server);
+    }
+
+    if node.is_some_and(Member::has_failed_to_save) {
+        session.terminal.accept_risk(format!(
+            "{target} has keys outside the slots of its shard. Reading them makes it write its nodes.conf, and it exits if it cannot. \
+             Its last save has failed, so repair its disk first."
+        ))?;
+    }
+
+    let info = server.read_info().await?;
+    let assigned = find_assigned_slots(&server.read_table().await?);
+    let is_replica = info.text("role") != Some("master");
+    if is_replica && !claims.slots.is_disjoint(&assigned) {
+        session.set_temporarily(&mut server, READS_WHEN_DOWN, "yes").await?;
+    }
+
+    claims.locate_hidden_keys(&mut server).await?;
+    let unlisted_keys = if claims.is_hiding_replica() { claims.hidden_keys } else { 0 };
+    let forgotten = claims.slots.intersection(&assigned);
+
+    let mut scanner = KeyScanner::new(server, &info, session.terminal);
+    scanner.claims = Some(claims);
+    write_batches(session, &mut scanner, file).await?;
+
+    if !forgotten.is_empty() {
+        wait_for_owners(session, &target, &forgotten).await;
+    }
+    if unlisted_keys > 0 {
+        keep_hidden_keys(session, &mut scanner.server, unlisted_keys).await?;
+    }
+    // The server may have closed a connection that was idle meanwhile.
+    session.connect(&target).await
+}
+
+/// Waits until a replica knows the owners of these slots again. A replica that is cut off learns them when it returns.
+async fn wait_for_owners(session: &mut Session, target: &Target, slots: &SlotSet) {
+    let has_owners = |table: &ClusterNodes| slots.is_subset(&find_assigned_slots(table));
+    let find = |view: &ClusterView| has_owners(find_member(view, target)?.cluster_nodes()?).then_some(());
+
+    let limit = Duration::from_secs_f64(session.view.node_timeout());
+    let learned = session.wait_for(&format!("{target} to learn the owners of its slots"), limit, find).await;
+    if learned.is_none() {
+        session.print(format!("{target} learns the owners of the slots {slots} again when it reaches them."));
+    }
+}
+
+/// Writes all batches of a scanner.
+async fn write_batches(session: &mut Session, scanner: &mut KeyScanner, file: &mut KeyWriter) -> Result<()> {
     let mut progress = Progress::new(session.terminal);
     loop {
         let batch = match scanner.read_batch().await {
@@ -193,31 +315,14 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
         };
         match batch {
             Ok(Some(batch)) => file.write_batch(&batch).await?,
-            Ok(None) => break,
+            Ok(None) => return Ok(()),
             Err(error) if error.has_code("MOVED") || error.has_code("LOADING") => {
-                return Err(fail_for_change(target));
+                return Err(fail_for_change(&scanner.server));
             }
             Err(error) => return Err(error),
         }
-        progress.report(|| format!("So far: {} saved.", format_keys(file.keys - earlier_keys)));
+        progress.report(|| format!("So far: {} saved.", format_keys(file.keys)));
     }
-
-    if let Some((readable, _)) = &slots
-        && !readable.difference(&find_readable_slots(&scanner.server.read_table().await?)).is_empty()
-    {
-        return Err(fail_for_change(target));
-    }
-
-    session.conclude("").await?;
-    // What cannot be undone now is tried again, and named, at the end of the run. The keys are complete in any case.
-    session.undo().await.unwrap_or_default();
-    Ok(file.keys - earlier_keys)
-}
-
-fn fail_for_change(target: &Target) -> RepairError {
-    RepairError::Failed(format!(
-        "{target} has changed its role, its slots or its data during the save, so keys can be missing."
-    ))
 }
 
 /// The settings that must be `yes` so that the server lets a client read its keys now.
@@ -229,7 +334,7 @@ async fn list_needed_settings(server: &mut Connection, info: &Info) -> Result<Ve
     if info.text("cluster_enabled") == Some("1") {
         let state = Info::parse(&server.call_for_text(&["CLUSTER", "INFO"]).await?);
         if state.text("cluster_state") != Some("ok") {
-            wanted.push("cluster-allow-reads-when-down");
+            wanted.push(READS_WHEN_DOWN);
         }
     }
 
@@ -254,12 +359,8 @@ async fn allow_reads(session: &mut Session, server: &mut Connection) -> Result<(
     Ok(())
 }
 
-/// Makes the keys of all slots of a node readable. Returns the readable slots, and those that need `ASKING`.
-async fn open_all_slots(
-    session: &mut Session,
-    server: &mut Connection,
-    info: &Info,
-) -> Result<(SlotSet, SlotSet)> {
+/// Makes the keys of a node readable, as far as that needs no script.
+async fn open_all_slots(session: &mut Session, server: &mut Connection, info: &Info) -> Result<SlotAccess> {
     let table = server.read_table().await?;
     let is_replica = info.text("role") != Some("master");
     if is_replica {
@@ -267,19 +368,19 @@ async fn open_all_slots(
     }
 
     let foreign = count_foreign_keys(server, info, &table).await?;
-    if !is_replica {
-        let imported = import_foreign_slots(session, server, &table, &foreign).await?;
-        // A migration can bring the keys of any further slot meanwhile.
-        let owned = table.own_row().map(|row| row.slots.clone()).unwrap_or_default();
-        return Ok((find_readable_slots(&table).union(&imported), SlotSet::all().difference(&owned)));
+    let claims = Claims::find(server, info, &table, &foreign).await?;
+    let readable = find_readable_slots(&table);
+    if is_replica {
+        return Ok(SlotAccess { readable, importing: find_importing_slots(&table), claims });
     }
 
-    if foreign.keys > 0 {
-        let node = &server.target;
-        let keys = format_keys(foreign.keys);
-        return Err(RepairError::refuse(format!(
-            "{node} has {keys} in slots that its primary does not own, where DUMP fails. {USE_BGSAVE}"
-        )));
-    }
-    Ok((find_readable_slots(&table), find_importing_slots(&table)))
+    let imported =
+        import_foreign_slots(session, server, &table, &foreign, &find_assigned_slots(&table)).await?;
+    // A migration can bring the keys of any further slot meanwhile.
+    let owned = table.own_row().map(|row| row.slots.clone()).unwrap_or_default();
+    Ok(SlotAccess {
+        readable: readable.union(&imported),
+        importing: SlotSet::all().difference(&owned),
+        claims,
+    })
 }

@@ -65,8 +65,60 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
     });
     session.confirm(&announcement.risk(risk)).await?;
 
+    let written = write_file(session, &target, &file, refuses_commands).await?;
+    let keys = format_keys(written.keys);
+    let path = written.path;
+    session
+        .conclude(format!("{target} has written its {}: {path}, on its host. It has {keys}.", file.title))
+        .await
+}
+
+/// Keeps keys that a replica hides on its own disk, because no command lists them. Fails if its next full sync would delete that copy.
+pub(super) async fn keep_hidden_keys(
+    session: &mut Session,
+    server: &mut Connection,
+    keys: u64,
+) -> Result<()> {
+    let target = server.target.clone();
+    let problem = format!(
+        "{target} hides {} in slots that have no owner, so no local file can have them.",
+        format_keys(keys)
+    );
+
+    // A full sync replaces the RDB file, and the AOF only if the server writes one.
+    if server.read_info().await?.text("aof_enabled") == Some("1") {
+        let path = find_path(server, &AOF).await;
+        return Err(RepairError::Failed(format!(
+            "{problem} They are in its AOF: {path}, on its host. A full sync replaces that AOF. Give the slots an owner with \
+             `repair assign`, and run this command again. Or copy the AOF to a safe place, and end a hold with `repair release \
+             --discard-keys`."
+        )));
+    }
+
+    let path = write_file(session, &target, &AOF, false).await?.path;
+    session.print(format!(
+        "Caution: {problem} It has written all its keys to an AOF: {path}, on its host. A full sync leaves that AOF in place. To \
+         restore these keys, load a copy of it into a temporary server with `appendonly yes`."
+    ));
+    Ok(())
+}
+
+/// A file that a server has written.
+struct WrittenFile {
+    path: String,
+    keys: u64,
+}
+
+/// Lets a server write a file, and proves that it has. With `refuses_commands`, the server is a replica that must first be told to
+/// serve stale data.
+async fn write_file(
+    session: &mut Session,
+    target: &Target,
+    file: &ServerFile,
+    refuses_commands: bool,
+) -> Result<WrittenFile> {
     // The server may have closed the idle connection. A save that has begun earlier lacks the newest writes.
-    let mut server = session.connect(&target).await?;
+    let mut server = session.connect(target).await?;
     let before = wait_until_idle(session, &mut server, "an earlier save or rewrite").await?;
     if refuses_commands {
         session.set_temporarily(&mut server, "replica-serve-stale-data", "yes").await?;
@@ -77,8 +129,8 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
 
     let after = wait_until_idle(session, &mut server, file.command).await?;
     // A child that the server itself has ended leaves the status as it was.
-    let is_new =
-        arguments.aof || after.unsigned("rdb_last_save_time") > before.unsigned("rdb_last_save_time");
+    let is_new = file.command == AOF.command
+        || after.unsigned("rdb_last_save_time") > before.unsigned("rdb_last_save_time");
     if !is_new || after.text(file.status_field) != Some("ok") {
         let text = format!(
             "{target} has not written its {}. Its log has the reason, such as a full disk.",
@@ -87,11 +139,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
         return Err(RepairError::Failed(text));
     }
 
-    let path = find_path(&mut server, &file).await.unwrap_or_else(|| "in its data directory".to_owned());
-    let keys = format_keys(count_keys(&before));
-    session
-        .conclude(format!("{target} has written its {}: {path}, on its host. It has {keys}.", file.title))
-        .await
+    Ok(WrittenFile { path: find_path(&mut server, file).await, keys: count_keys(&before) })
 }
 
 /// Why the old file of a server without keys probably has some; `None` if nothing shows that.
@@ -141,9 +189,10 @@ async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str)
     }
 }
 
-async fn find_path(server: &mut Connection, file: &ServerFile) -> Option<String> {
-    let directory = server.read_setting("dir").await.ok()??;
-    Some(
-        Path::new(&directory).join(server.read_setting(file.name_setting).await.ok()??).display().to_string(),
-    )
+async fn find_path(server: &mut Connection, file: &ServerFile) -> String {
+    let directory = server.read_setting("dir").await;
+    match (directory, server.read_setting(file.name_setting).await) {
+        (Ok(Some(directory)), Ok(Some(name))) => Path::new(&directory).join(name).display().to_string(),
+        _ => "in its data directory".to_owned(),
+    }
 }

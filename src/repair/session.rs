@@ -20,7 +20,7 @@ use proof::Watched;
 pub(super) use proof::read_state;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_diagnosis::operations::arguments::{Operation, Repair};
 use rce_diagnosis::operations::decision::{Announcement, Refusal};
 use rce_diagnosis::operations::nodes::{find_node, parse_target, require_target};
@@ -100,6 +100,12 @@ impl Session {
             self.first_view = Arc::clone(&self.view);
         }
         Arc::clone(&self.view)
+    }
+
+    /// Whether the primary of a node had a hold when the run began.
+    pub(super) fn had_hold_for(&self, id: NodeId) -> bool {
+        let primary = self.first_view.member(id).and_then(|node| self.first_view.primary_of(node));
+        primary.is_some_and(Member::has_hold)
     }
 
     /// The id of the member with this name. Another name of its host is recognised by the id that the server reports.

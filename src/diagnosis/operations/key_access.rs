@@ -23,6 +23,11 @@ pub fn find_readable_slots(table: &ClusterNodes) -> SlotSet {
     }
 }
 
+/// The slots that have an owner in the table of a node.
+pub fn find_assigned_slots(table: &ClusterNodes) -> SlotSet {
+    SlotSet::union_of(table.table.rows.iter().map(|row| &row.slots))
+}
+
 /// The slots that a node imports. Each command for their keys needs `ASKING`.
 pub fn find_importing_slots(table: &ClusterNodes) -> SlotSet {
     let importing = table.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing);

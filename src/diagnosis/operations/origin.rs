@@ -1,6 +1,7 @@
 //! Which cluster a server or a file of saved keys belongs to.
 
 mod counters;
+mod incident;
 mod losses;
 
 use std::fmt;
@@ -9,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::key_access::find_readable_slots;
 use counters::Counters;
+use incident::Circumstances;
+pub use incident::IncidentEnd;
 pub use losses::Loss;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
 use rce_cluster::model::cluster_view::ClusterView;
@@ -40,6 +43,9 @@ pub struct Origin {
     was_linked: bool,
     /// The counters of the nodes of its history that were not ahead of it.
     counters: Vec<Counters>,
+    /// The id of its node. Files up to version 0.10.0 lack this field and the next.
+    node: String,
+    circumstances: Circumstances,
 }
 
 impl Origin {
@@ -65,10 +71,18 @@ impl Origin {
             slots: table.map(|table| find_readable_slots(table).ranges()).unwrap_or_default(),
             was_linked: info.text("master_link_status") == Some("up"),
             counters: Vec::new(),
+            node: table.map(|table| table.myself.to_string()).unwrap_or_default(),
+            circumstances: Circumstances::default(),
         }
     }
 
-    /// Adds the counters of an earlier poll. A node that is ahead is left out: it may have counted a flush that these keys have missed.
+    /// The origin of a file that only states that no keys of a node were saved.
+    pub fn without_keys(server: String, node: Option<NodeId>, now: WallTime) -> Self {
+        let node = node.map(|id| id.to_string()).unwrap_or_default();
+        Self { server, saved_at_ms: now.0 / 1000, node, ..Self::default() }
+    }
+
+    /// Adds what an earlier poll has shown. A node that is ahead is left out: it may have counted a flush that these keys have missed.
     pub fn with_counters(mut self, view: &ClusterView) -> Self {
         for member in &view.members {
             if let Some(info) = member.info()
@@ -77,6 +91,10 @@ impl Origin {
             {
                 self.counters.extend(Counters::from_member(member));
             }
+        }
+
+        if let Some(node) = self.find_node(view) {
+            self.circumstances = Circumstances::from_member(view, node);
         }
         self
     }

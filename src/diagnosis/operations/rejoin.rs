@@ -1,12 +1,13 @@
 //! The decisions of `rejoin`: which servers may hold back a sync for a shard, which nodes must be saved, and when it has ended.
 
 pub mod absent;
+pub mod links;
 
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::holds::{SyncSettings, find_waiting_replicas, is_linked, may_lose_keys};
+use super::holds::{find_waiting_replicas, is_linked, may_lose_keys};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -63,27 +64,6 @@ pub fn find_newer_copy<'a>(view: &'a ClusterView, holders: &[Target], id: NodeId
     let node = view.member(id)?;
     let others = rank_replicas(view, list_endangered_nodes(view, holders));
     others.into_iter().find(|other| is_better_copy(view, other, node))
-}
-
-/// Why the holds of a shard have not protected a node that is back: only replicas have one, as after a failover.
-pub fn describe_missed_hold(
-    view: &ClusterView,
-    id: NodeId,
-    held: &[(Target, SyncSettings)],
-) -> Option<String> {
-    let node = view.member(id)?;
-    let primary = view.primary_of(node).filter(|primary| primary.is_up())?;
-    let is_replica = |target| {
-        view.members.iter().any(|it| it.replies_at() == Some(target) && !it.is_primary() && it.id != id)
-    };
-    if !held.iter().all(|(holder, _)| is_replica(holder)) {
-        return None;
-    }
-
-    let (holder, _) = held.first()?;
-    Some(format!(
-        "The hold was on {holder}, which is no primary, and {node} copies {primary}. Keys that only {node} had are not restored."
-    ))
 }
 
 /// Whether each replica without a link has asked its holder for a full sync. Until then it may still get a partial one.

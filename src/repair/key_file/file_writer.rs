@@ -44,7 +44,12 @@ pub(crate) struct KeyWriter {
 impl KeyWriter {
     /// A name in the current directory that no other run uses, for the keys of the node with this id. `kind` ends the name.
     pub(crate) fn choose_path(node: &str, kind: &str) -> PathBuf {
-        PathBuf::from(format!("keys-{node:.8}-{}{kind}.resp", wall_time().0 / 1000))
+        PathBuf::from(format!("{}{}{kind}.resp", Self::write_name_start(node), wall_time().0 / 1000))
+    }
+
+    /// The beginning of all names that [`Self::choose_path`] gives to the files of a node.
+    pub(crate) fn write_name_start(node: &str) -> String {
+        format!("keys-{node:.8}-")
     }
 
     /// Creates a file that only its owner can read. `way_out` explains what to do if no file can be written here.

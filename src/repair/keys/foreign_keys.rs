@@ -89,17 +89,19 @@ pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Res
     Ok((counts, total))
 }
 
-/// Lets a primary import the slots of its foreign keys until the session removes these marks, and returns the slots.
+/// Lets a primary import the slots of its foreign keys until the session removes these marks, and returns the slots. Only the slots
+/// in `among` count.
 pub(crate) async fn import_foreign_slots(
     session: &mut Session,
     server: &mut Connection,
     table: &ClusterNodes,
     foreign: &ForeignKeys,
+    among: &SlotSet,
 ) -> Result<SlotSet> {
     let slots = match foreign.slots.non_empty() {
-        Some(slots) => slots,
+        Some(slots) => slots.intersection(among),
         None if foreign.keys == 0 => return Ok(SlotSet::new()),
-        None => find_hidden_slots(session, server, table, foreign.keys).await?,
+        None => find_hidden_slots(session, server, table, foreign.keys, among).await?,
     };
 
     // A mark that another program has set since is not ours to remove.
@@ -119,11 +121,10 @@ pub(crate) async fn import_foreign_slots(
     Ok(slots)
 }
 
-/// The refusal for keys in slots without an owner, which no command can read.
+/// The refusal to move keys whose slots have no owner.
 pub(crate) fn refuse_unowned(server: &Connection, slots: &SlotSet) -> RepairError {
     RepairError::refuse(format!(
-        "{} has keys in slots that no node owns. Give them an owner first: `repair assign {}`. Or let the node save them on its own \
-         disk: `repair save` without a file.",
+        "{} has keys in slots that no node owns. Give them an owner first: `repair assign {}`.",
         server.target,
         slots.to_string().replace(' ', ",")
     ))
@@ -136,8 +137,13 @@ async fn find_hidden_slots(
     server: &mut Connection,
     table: &ClusterNodes,
     keys: u64,
+    among: &SlotSet,
 ) -> Result<SlotSet> {
-    let foreign = SlotSet::all().difference(&find_readable_slots(table));
+    let foreign = among.difference(&find_readable_slots(table));
+    if foreign.is_empty() {
+        return Ok(foreign);
+    }
+
     let mut peers = table.table.rows.iter().filter(|row| row.id != table.myself && row.is_voting_primary());
     let peer = peers.next().ok_or_else(|| refuse_unowned(server, &foreign))?.id;
 

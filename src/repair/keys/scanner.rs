@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use itertools::Itertools;
 
+use super::claims::Claims;
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT, VALUE_LIMIT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::{Batch, SavedKey, quote_key};
@@ -30,6 +31,10 @@ pub(crate) struct KeyScanner {
     pub(crate) importing: SlotSet,
     /// Whether only the keys of these slots are read.
     pub(crate) reads_only_importing: bool,
+    /// The slots whose keys are left out.
+    pub(crate) skipped: SlotSet,
+    /// If it is set, only the keys of these slots are read, by scripts.
+    pub(crate) claims: Option<Claims>,
     terminal: Terminal,
     info: Info,
     /// The databases that are not finished, the current one first.
@@ -49,6 +54,8 @@ impl KeyScanner {
             server,
             importing: SlotSet::new(),
             reads_only_importing: false,
+            skipped: SlotSet::new(),
+            claims: None,
             terminal,
             info: info.clone(),
             databases: list_databases(info).into(),
@@ -106,7 +113,15 @@ impl KeyScanner {
 
         expect_size(&mut self.server, self.listed.front().map_or(0, |(_, size)| *size));
         let names = Vec::from_iter(self.listed.iter().take(count).map(|(name, _)| &name[..]));
-        let keys = read_keys(&mut self.server, &self.info, &names, &self.importing).await?;
+        let keys = match &self.claims {
+            Some(claims) => {
+                let (command, start) = choose_expiry_command(&mut self.server, &self.info).await?;
+                let replies =
+                    claims.call_for_keys(&mut self.server, &[&["DUMP"], &[command]], &names).await?;
+                collect_keys(&self.server, &names, replies, start)?
+            }
+            None => read_keys(&mut self.server, &self.info, &names, &self.importing).await?,
+        };
         self.server.patience = usual_patience;
         self.listed.drain(..count);
         Ok(Some(Batch { database, keys, libraries: Vec::new() }))
@@ -125,6 +140,19 @@ impl KeyScanner {
     }
 
     async fn list_keys(&mut self, cursor: u64) -> Result<()> {
+        let (next, names) = match &self.claims {
+            Some(claims) => claims.list_keys(&mut self.server, cursor).await?,
+            None => self.scan(cursor).await?,
+        };
+
+        let sizes = self.measure_keys(&Vec::from_iter(names.iter().map(Vec::as_slice))).await?;
+        self.listed.extend(names.into_iter().zip(sizes));
+        self.cursor = (next != 0).then_some(next);
+        Ok(())
+    }
+
+    /// Sends one SCAN. Returns the next cursor and the wanted keys.
+    async fn scan(&mut self, cursor: u64) -> Result<(u64, Vec<Vec<u8>>)> {
         // Names and the replies about their sizes are in flight, too.
         let count = (self.batch_bytes / 512).to_string();
         let reply = self.server.call(&["SCAN", &cursor.to_string(), "COUNT", &count]).await?;
@@ -136,18 +164,25 @@ impl KeyScanner {
 
         let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
         names.retain(|name| !self.reads_only_importing || self.importing.contains(compute_slot(name)));
-        let sizes = self.measure_keys(&names).await?;
-        self.listed.extend(names.into_iter().map(<[u8]>::to_vec).zip(sizes));
-        self.cursor = (next != 0).then_some(next);
-        Ok(())
+        if !self.skipped.is_empty() {
+            names.retain(|name| !self.skipped.contains(compute_slot(name)));
+        }
+        Ok((next, names.into_iter().map(<[u8]>::to_vec).collect()))
     }
 
     /// The memory of each key. If the server does not report it, ten keys fill a batch.
     async fn measure_keys(&mut self, names: &[&[u8]]) -> Result<Vec<u64>> {
         if self.has_sizes {
-            match call_for_keys(&mut self.server, &[&["MEMORY", "USAGE"]], names, &self.importing).await {
+            let commands: &[&[&str]] = &[&["MEMORY", "USAGE"]];
+            let replies = match &self.claims {
+                Some(claims) => claims.call_for_keys(&mut self.server, commands, names).await,
+                None => call_for_keys(&mut self.server, commands, names, &self.importing).await,
+            };
+            match replies {
                 Ok(sizes) => return Ok(sizes.iter().map(|size| size.unsigned().unwrap_or(0)).collect()),
                 Err(RepairError::Denied { .. }) => {}
+                // A script has error codes of its own for a command that is not allowed.
+                Err(RepairError::ErrorReply { .. }) if self.claims.is_some() => {}
                 Err(RepairError::ErrorReply { code, text, .. })
                     if QueryError::is_unsupported_reply(&code, &text) => {}
                 Err(error) => return Err(error),
@@ -166,13 +201,28 @@ pub(crate) async fn read_keys(
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<SavedKey>> {
-    // Without PEXPIRETIME, the time to live is added to the time of the server. That is read first, so no key lives longer.
-    let (command, start) = match Feature::ExpiryTimes.is_in(info) {
-        Some(false) => ("PTTL", read_milliseconds(server).await?),
-        _ => ("PEXPIRETIME", 0),
-    };
+    let (command, start) = choose_expiry_command(server, info).await?;
+    let replies = call_for_keys(server, &[&["DUMP"], &[command]], names, importing).await?;
+    collect_keys(server, names, replies, start)
+}
 
-    let mut replies = call_for_keys(server, &[&["DUMP"], &[command]], names, importing).await?.into_iter();
+/// The command that reads the expiry of a key, and the milliseconds to add to its reply.
+async fn choose_expiry_command(server: &mut Connection, info: &Info) -> Result<(&'static str, u64)> {
+    // Without PEXPIRETIME, the time to live is added to the time of the server. That is read first, so no key lives longer.
+    match Feature::ExpiryTimes.is_in(info) {
+        Some(false) => Ok(("PTTL", read_milliseconds(server).await?)),
+        _ => Ok(("PEXPIRETIME", 0)),
+    }
+}
+
+/// Pairs each name with its two replies: the value, and the expiry in milliseconds after `start`.
+fn collect_keys(
+    server: &Connection,
+    names: &[&[u8]],
+    replies: Vec<Reply>,
+    start: u64,
+) -> Result<Vec<SavedKey>> {
+    let mut replies = replies.into_iter();
     let mut keys = Vec::with_capacity(names.len());
     for name in names {
         match (replies.next(), replies.next()) {

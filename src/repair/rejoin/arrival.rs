@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
+use super::files::escape_dash;
 use crate::error::Result;
 use crate::session::{NODE_WAIT, NamedNode, PAUSE, RejoinGroup, Session};
 use crate::terminal::Progress;
@@ -16,6 +17,7 @@ use rce_diagnosis::operations::arguments::{Operation, Rejoin, Repair};
 use rce_diagnosis::operations::managed::check_command;
 use rce_diagnosis::operations::nodes::{find_node, find_target};
 use rce_diagnosis::operations::rejoin::absent::has_returned;
+use rce_diagnosis::operations::rejoin::links::Protection;
 
 /// How long the nodes may take to return. The hosts of a zone do not come back at the same moment.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(45);
@@ -114,7 +116,16 @@ async fn find_named_nodes(session: &Session, calls: &[Repair]) -> Vec<NamedNode>
     for Rejoin { node: name, file, .. } in calls.iter().filter_map(find_arguments) {
         if nodes.iter().all(|known| known.name != *name) {
             let id = session.find(name).await.ok();
-            nodes.push(NamedNode { name: name.clone(), id, file: file.clone(), saved: OnceLock::new() });
+            let member = id.and_then(|id| session.view.member(id));
+            nodes.push(NamedNode {
+                name: name.clone(),
+                id,
+                file: file.as_deref().map(escape_dash),
+                protection: member
+                    .map(|node| Protection::from_member(&session.view, node))
+                    .unwrap_or_default(),
+                saved: OnceLock::new(),
+            });
         }
     }
     nodes

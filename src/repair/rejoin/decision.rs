@@ -16,7 +16,7 @@ pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64
 
     let lack = describe_missing(missing, keys);
     session.print(format!(
-        "No key is restored from it. {lack}: those that it never got, and those that clients have deleted since. To add both kinds, run:"
+        "No key is restored from it. {lack}. The keys that clients have deleted are among them. To add all missing keys, run:"
     ));
     session.print(format!("  $ {}", session.write_call(&Operation::Restore(restore))));
 }

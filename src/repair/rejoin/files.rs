@@ -1,10 +1,11 @@
 //! Saves each node that waits at a hold to a file of its own.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::decision::offer_restore;
+use crate::earlier_file::{EarlierFile, give_name_to_newer, require_similar_size};
 use crate::error::{RepairError, Result};
-use crate::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
+use crate::key_file::file_writer::{KeyWriter, name_with_time};
 use crate::save;
 use crate::session::Session;
 use rce_cluster::model::address::Target;
@@ -14,25 +15,45 @@ use rce_diagnosis::operations::arguments::{Rejoin, Restore};
 use rce_diagnosis::operations::nodes::find_target;
 use rce_diagnosis::operations::rejoin::{find_newer_copy, list_newest_first};
 
-/// The file for one node. `wanted` is the name of an earlier file, which it takes when it is complete.
+/// The file for one node.
 pub(super) struct NodeFile {
     node: NodeId,
-    wanted: Option<PathBuf>,
+    /// The earlier file whose name it takes when it is complete.
+    earlier: Option<EarlierFile>,
     pub(super) writer: KeyWriter,
 }
 
 /// The saves of one call.
 pub(super) struct Files<'a> {
     pub(super) arguments: &'a Rejoin,
-    pub(super) holders: &'a [Target],
+    /// The servers whose hold the call ends.
+    pub(super) holders: Vec<Target>,
     /// The node of the call, if it has returned.
     pub(super) named: Option<NodeId>,
     pub(super) saved: Vec<NodeId>,
+    /// The files that the call has written.
+    pub(super) written: Vec<PathBuf>,
 }
 
-impl Files<'_> {
+impl<'a> Files<'a> {
+    pub(super) fn new(arguments: &'a Rejoin) -> Self {
+        Self { arguments, holders: Vec::new(), named: None, saved: Vec::new(), written: Vec::new() }
+    }
+
+    /// Whether an earlier file has what a person expects under its name: keys from the present incident of `node`.
+    pub(super) fn is_in_place(&self, session: &Session, earlier: &EarlierFile, node: Option<NodeId>) -> bool {
+        let Some(saved) = earlier.node.and_then(|id| session.view.member(id)) else { return false };
+        let is_for_node = node.is_none_or(|id| id == saved.id || saved.primary == Some(id));
+
+        // Several calls of `--each` can have the same file.
+        let other_call = session.rejoin_group.as_ref().and_then(|group| group.find_node(saved.id));
+        let is_for_other_call = other_call.is_some_and(|call| call.file.as_ref() == Some(&earlier.path));
+
+        earlier.is_current && (is_for_node || is_for_other_call || self.saved.contains(&saved.id))
+    }
+
     fn find_next(&self, session: &Session) -> Option<NodeId> {
-        let nodes = list_newest_first(&session.view, self.holders, self.named);
+        let nodes = list_newest_first(&session.view, &self.holders, self.named);
         nodes.into_iter().find(|id| !self.saved.contains(id) && !is_saved_by_group(session, *id))
     }
 
@@ -50,6 +71,22 @@ impl Files<'_> {
         if is_meant { self.arguments.file.clone() } else { None }
     }
 
+    /// Chooses the path to which a node is saved, and the earlier file whose name it takes afterwards.
+    async fn choose_path(&self, session: &Session, node: NodeId) -> (PathBuf, Option<EarlierFile>) {
+        let own_name = KeyWriter::choose_path(&node.to_string(), "");
+        let Some(path) = self.find_given_path(session, node) else {
+            let given = self.arguments.file.as_ref();
+            return (given.map(|path| path.with_file_name(&own_name)).unwrap_or(own_name), None);
+        };
+        let Some(mut earlier) = EarlierFile::examine(session, &path).await else { return (path, None) };
+
+        earlier.is_current = !earlier.is_empty && self.is_in_place(session, &earlier, self.named);
+        if earlier.is_current && earlier.node != Some(node) {
+            return (path.with_file_name(own_name), None);
+        }
+        (name_with_time(&path, "newer"), Some(earlier))
+    }
+
     /// Creates the file for the newest copy that is not saved yet.
     pub(super) async fn create_next(&self, session: &Session) -> Result<Option<NodeFile>> {
         let Some(node) = self.find_next(session) else { return Ok(None) };
@@ -57,19 +94,7 @@ impl Files<'_> {
         let info = server.read_info().await?;
         let origin = session.read_origin(&mut server, &info).await?;
 
-        let given = self.find_given_path(session, node);
-        let is_meant = given.is_some();
-        let own_name = KeyWriter::choose_path(&node.to_string(), "");
-        let (path, wanted) = match given.as_ref().or(self.arguments.file.as_ref()) {
-            Some(path) if is_meant && !(self.arguments.no_restore && is_file_of_save(path)) => {
-                (path.clone(), None)
-            }
-            Some(path) if is_meant && save::is_earlier_copy(session, path, &origin.server, &info).await => {
-                (name_with_time(path, "newer"), Some(path.clone()))
-            }
-            Some(path) => (path.with_file_name(own_name), None),
-            None => (own_name, None),
-        };
+        let (path, earlier) = self.choose_path(session, node).await;
 
         let address = session.view.member(node).and_then(|member| session.write_address(member));
         let [save, restore] = session.write_streams(&address.unwrap_or_else(|| node.to_string()), &path);
@@ -78,7 +103,7 @@ impl Files<'_> {
              {restore}\nWhen each waiting node is saved, end the hold with `repair release PRIMARY --discard-keys`.",
             session.describe_stream_login()
         );
-        Ok(Some(NodeFile { node, wanted, writer: KeyWriter::create(&path, &way_out)?.with_origin(&origin) }))
+        Ok(Some(NodeFile { node, earlier, writer: KeyWriter::create(&path, &way_out)?.with_origin(&origin) }))
     }
 
     /// Saves all nodes, also those that return meanwhile. Returns the restore that is due, with its number of keys.
@@ -97,12 +122,13 @@ impl Files<'_> {
 
             write_file(session, &mut file).await?;
             self.saved.push(file.node);
+            self.written.push(PathBuf::from(&file.writer.name));
             if let Some(group) = &session.rejoin_group {
                 group.record_save(file.node);
             }
 
             let view = session.reach_cluster().await?;
-            if let Some(newer) = find_newer_copy(&view, self.holders, file.node) {
+            if let Some(newer) = find_newer_copy(&view, &self.holders, file.node) {
                 let name = &file.writer.name;
                 session.print(format!(
                     "{name} is an older copy: {newer} has later writes. If you restore keys, take the file of that node."
@@ -122,12 +148,26 @@ impl Files<'_> {
     }
 }
 
+/// The path for a value of `--file`. `rejoin` writes no keys to standard output, because it could not prove that they have arrived.
+/// So `-` is a file, and gets the name by which `restore` reads that file.
+pub(super) fn escape_dash(path: &Path) -> PathBuf {
+    if path == Path::new("-") { Path::new(".").join(path) } else { path.to_owned() }
+}
+
+/// Gives a new file the name of an earlier one. Within one incident, a far smaller copy does not take the name.
+async fn take_name(session: &Session, newer: &Path, earlier: &EarlierFile) -> Result<()> {
+    if earlier.is_current {
+        require_similar_size(newer, &earlier.path).await?;
+    }
+    give_name_to_newer(session, newer, &earlier.path)
+}
+
 /// Whether any call of the same `rejoin --each` has saved a node.
 pub(super) fn is_saved_by_group(session: &Session, node: NodeId) -> bool {
     session.rejoin_group.as_ref().is_some_and(|group| group.is_saved(node))
 }
 
-async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &mut NodeFile) -> Result<()> {
+async fn write_file(session: &mut Session, NodeFile { node, earlier, writer }: &mut NodeFile) -> Result<()> {
     let target = find_target(&session.view, &node.to_string())?;
     session.wait_for_server(&target, true).await?;
     let keys = save::save_node(session, &target, writer).await;
@@ -137,19 +177,16 @@ async fn write_file(session: &mut Session, NodeFile { node, wanted, writer }: &m
     session.print(format!("Read {} of {target}.", format_keys(keys?)));
     writer.finish().await?;
 
-    if let Some(wanted) = wanted {
-        match save::give_name_to_newer(writer.name.as_ref(), wanted).await {
-            Ok(earlier) => {
-                session.print(format!("The earlier file is kept as {}.", earlier.display()));
-                writer.name = wanted.display().to_string();
-            }
+    if let Some(earlier) = earlier {
+        match take_name(session, writer.name.as_ref(), earlier).await {
+            Ok(()) => writer.name = earlier.path.display().to_string(),
             // Both files stay, so the rejoin can go on.
             Err(error) => session.print(error.to_string()),
         }
     }
 
     session.print(format!(
-        "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
+        "Saved them to {}. Keep that file, because it also has the values that differ from those in the cluster.",
         writer.name
     ));
     Ok(())

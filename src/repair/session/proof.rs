@@ -35,6 +35,11 @@ impl Session {
         Ok(())
     }
 
+    /// Stops relying on a server, because the run has given up what it did with it.
+    pub(crate) fn stop_watching(&mut self, target: &Target) {
+        self.watched.remove(target);
+    }
+
     /// Fails unless each watched server replies, and is as the operation needs it.
     pub(crate) async fn check_watched(&mut self) -> Result<()> {
         self.compare_watched().await.map(drop)

@@ -6,8 +6,9 @@ use std::sync::OnceLock;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_diagnosis::operations::arguments::{Operation, Repair};
+use rce_diagnosis::operations::arguments::Repair;
 use rce_diagnosis::operations::rejoin::absent::list_awaited_nodes;
+use rce_diagnosis::operations::rejoin::links::Protection;
 
 /// The node of one call.
 pub(crate) struct NamedNode {
@@ -15,13 +16,15 @@ pub(crate) struct NamedNode {
     /// `None` if no member has this name.
     pub(crate) id: Option<NodeId>,
     pub(crate) file: Option<PathBuf>,
+    /// What protected its keys before the first call could end a hold.
+    pub(crate) protection: Protection,
     /// Set when any call has saved the node.
     pub(crate) saved: OnceLock<()>,
 }
 
 /// The nodes of all calls. A call saves each node that waits at its hold, also the node of another call.
 pub(crate) struct RejoinGroup {
-    /// The call with `--each`.
+    /// The call with `--each`, which repeats the whole run. One of its calls alone would end a hold that another node needs.
     pub(crate) command: Repair,
     pub(crate) nodes: Vec<NamedNode>,
 }
@@ -58,17 +61,5 @@ impl RejoinGroup {
             }
         }
         names
-    }
-
-    /// The call that repeats the whole run. One of its calls alone would end a hold that another node needs.
-    pub(super) fn to_repeated_call(&self) -> Repair {
-        let mut call = self.command.clone();
-        if let Operation::Rejoin(rejoin) = &mut call.operation
-            && !rejoin.no_restore
-        {
-            // A rejoin that restores refuses a file that exists.
-            rejoin.file = None;
-        }
-        call
     }
 }

@@ -89,7 +89,7 @@ impl Session {
         let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
 
         let mut call = match (operation, &self.rejoin_group) {
-            (Operation::Rejoin(_), Some(group)) => group.to_repeated_call(),
+            (Operation::Rejoin(_), Some(group)) => group.command.clone(),
             _ => Repair { operation: operation.clone(), ..self.command.clone() },
         };
         for name in call.operation.list_primaries() {

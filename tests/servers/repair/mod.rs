@@ -14,6 +14,7 @@ mod cut_aof;
 mod disturbances;
 mod each;
 mod files;
+mod foreign_slots;
 mod guarantees;
 mod harness;
 mod holds;

@@ -69,7 +69,9 @@ fn rejoin_without_a_restore_renews_the_file_and_leaves_the_decision() {
     broken.bring_back();
 
     let arguments = format!("rejoin {old} --primary {new} --file keys --yes");
-    operator.run(&arguments).expect(1, "exists already");
+    std::fs::write(operator.path("notes"), "of a person").unwrap();
+    operator.run(&format!("rejoin {old} --primary {new} --file notes --yes")).expect(1, "exists already");
+    std::fs::remove_file(operator.path("notes")).unwrap();
     operator.run(&format!("{arguments} --no-restore")).expect(0, "The cluster lacks 501 of the 600 keys");
     assert_eq!((count_keys(&cluster, old), count_keys(&cluster, new)), (119, 119));
     assert_eq!(all_settings(&cluster, new), before);
@@ -129,7 +131,7 @@ fn rejoin_saves_the_replica_of_an_emptied_primary() {
 }
 
 #[test]
-fn rejoin_leaves_the_name_of_a_file_to_its_node() {
+fn rejoin_renames_the_file_of_another_node() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
@@ -138,8 +140,12 @@ fn rejoin_leaves_the_name_of_a_file_to_its_node() {
     let before = std::fs::read(operator.path("keys")).unwrap();
     operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
     broken.bring_back();
-    operator.run(&format!("rejoin {old} --file keys --no-restore --yes")).expect(0, "Saved them to keys-");
-    assert_eq!(std::fs::read(operator.path("keys")).unwrap(), before);
+
+    let call = format!("rejoin {old} --file keys --no-restore --yes");
+    let printed = operator.run(&call).expect(0, "Saved them to keys.");
+
+    let earlier = printed.split_whitespace().find(|word| word.starts_with("keys.earlier-")).unwrap();
+    assert_eq!(std::fs::read(operator.path(earlier.trim_end_matches('.'))).unwrap(), before);
 }
 
 #[test]

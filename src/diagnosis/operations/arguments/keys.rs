@@ -29,7 +29,7 @@ pub struct Restore {
     /// Address of any node of the cluster
     #[arg(value_parser = parse_node)]
     pub seed: String,
-    /// Restore only if the servers prove a loss since the save, such as a flush or a start without keys
+    /// Restore only if the servers prove a loss since the save, such as a flush or a start without keys. Fail if they cannot tell
     #[arg(long)]
     pub if_lost: bool,
 }
@@ -59,13 +59,13 @@ pub struct Rejoin {
     /// The node that returns, or the primary with the hold
     #[arg(value_parser = parse_node)]
     pub node: String,
-    /// The file for the saved keys [default: a new file in the current directory]
+    /// The file for the saved keys, which is empty if there are none. A file of an earlier incident is renamed [default: a new file in the current directory]
     #[arg(long, value_parser = parse_path)]
     pub file: Option<PathBuf>,
     /// The primary with the hold. It is also released if NODE does not return
     #[arg(long, value_parser = parse_node)]
     pub primary: Option<String>,
-    /// Only save the keys, and count those that the cluster lacks. An earlier file of `save` with that name is renamed
+    /// Only save the keys, and count those that the cluster lacks
     #[arg(long)]
     pub no_restore: bool,
 }

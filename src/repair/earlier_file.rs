@@ -1,0 +1,155 @@
+//! A file of `save` that exists already: whether it belongs to the present incident, and how a newer file takes its name.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{XattrFlags, getxattr, setxattr};
+
+use super::error::{RepairError, Result};
+use super::key_file::file_reader::{Contents, KeyReader};
+use super::key_file::file_writer::{is_file_of_save, name_with_time};
+use super::session::Session;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_diagnosis::operations::origin::{IncidentEnd, Origin};
+use rce_diagnosis::operations::rejoin::links::ReplicaLink;
+use rce_polling::system_clock::wall_time;
+
+/// The extended attribute with the end of the incident. It leaves the bytes of a file as they are, and follows it through a rename.
+const END_ATTRIBUTE: &str = "user.redis-cluster-exporter.incident-end";
+const END_ATTRIBUTE_BYTES: usize = 512;
+
+/// The size of the last command of a file without keys. Any key or library takes more.
+const END_COMMAND_BYTES: u64 = 46;
+
+/// The word in the name of a file that has given its name to a newer one.
+const EARLIER: &str = "earlier";
+
+/// What is known about a file of `save`.
+pub(super) struct EarlierFile {
+    pub(super) path: PathBuf,
+    pub(super) origin: Option<Origin>,
+    /// The member whose keys it has.
+    pub(super) node: Option<NodeId>,
+    pub(super) is_empty: bool,
+    /// Whether it was saved in the present incident of that member.
+    pub(super) is_current: bool,
+    pub(super) end: Option<IncidentEnd>,
+}
+
+impl EarlierFile {
+    /// Reads the beginning of a file, and compares it with the cluster. Returns `None` if it is no file of `save`.
+    pub(super) async fn examine(session: &Session, path: &Path) -> Option<Self> {
+        if !is_file_of_save(path) {
+            return None;
+        }
+
+        let origin = {
+            let _permit = session.reserve_transfer().await;
+            read_head(path).await.origin
+        };
+        let node = origin.as_ref().and_then(|origin| origin.find_node(&session.view)).map(|node| node.id);
+        let link = match node {
+            Some(id) => read_link(session, id).await,
+            None => None,
+        };
+
+        let end = read_end(path);
+        let is_past = match (&end, &origin) {
+            (Some(end), _) => {
+                let is_held = node.is_some_and(|id| session.had_hold_for(id));
+                end.is_followed_by_incident(link.as_ref(), is_held, wall_time())
+            }
+            (None, Some(origin)) => origin.is_before_incident(&session.view, link.as_ref(), wall_time()),
+            (None, None) => true,
+        };
+        let is_empty = measure_keys(path).await.is_ok_and(|bytes| bytes <= END_COMMAND_BYTES);
+        Some(Self { path: path.to_owned(), origin, node, is_empty, is_current: !is_past, end })
+    }
+}
+
+/// Reads the link of a replica; `None` if it has none, or does not show it.
+pub(super) async fn read_link(session: &Session, id: NodeId) -> Option<ReplicaLink> {
+    let node = session.view.member(id).filter(|node| node.is_link_up())?;
+    let of_replica = list_clients(session, id, "master").await?;
+
+    let of_primary = match session.view.primary_of(node) {
+        Some(primary) if primary.is_up() => list_clients(session, primary.id, "slave").await,
+        _ => None,
+    };
+    ReplicaLink::from_clients(node.info()?.text("run_id")?, &of_replica, &of_primary.unwrap_or_default())
+}
+
+async fn list_clients(session: &Session, id: NodeId, kind: &str) -> Option<String> {
+    session.connect_to(id).await.ok()?.call_for_text(&["CLIENT", "LIST", "TYPE", kind]).await.ok()
+}
+
+/// Records on a file that its incident has ended. On a file system without extended attributes, its origin alone decides later.
+pub(super) fn record_end(path: &Path, end: &IncidentEnd) {
+    let value = serde_json::to_vec(end).unwrap_or_default();
+    setxattr(path, END_ATTRIBUTE, &value, XattrFlags::empty()).unwrap_or_default();
+}
+
+/// Records on the file of an incident that has ended that the person has restored it.
+pub(super) fn record_restore(path: &Path) {
+    if let Some(end) = read_end(path) {
+        record_end(path, &IncidentEnd { is_restored: true, ..end });
+    }
+}
+
+fn read_end(path: &Path) -> Option<IncidentEnd> {
+    let mut value = [0_u8; END_ATTRIBUTE_BYTES];
+    let length = getxattr(path, END_ATTRIBUTE, &mut value[..]).ok()?;
+    serde_json::from_slice(&value[..length]).ok()
+}
+
+/// What the first command of a file states; nothing if it is damaged.
+async fn read_head(path: &Path) -> Contents {
+    KeyReader::open(path).await.map(|reader| reader.contents).unwrap_or_default()
+}
+
+/// The size of a file without its origin, which can be larger than a few keys.
+async fn measure_keys(path: &Path) -> std::io::Result<u64> {
+    Ok(fs::metadata(path)?.len().saturating_sub(read_head(path).await.head_bytes))
+}
+
+/// Fails if a new file is so much smaller than an earlier one that it must not take its name.
+pub(super) async fn require_similar_size(newer: &Path, path: &Path) -> Result<()> {
+    let fail = |error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display()));
+    if measure_keys(newer).await.map_err(fail)? >= measure_keys(path).await.map_err(fail)? / 2 {
+        return Ok(());
+    }
+
+    Err(RepairError::Failed(format!(
+        "The node may have lost keys: its copy {} is far smaller than the earlier {}, which keeps its name.",
+        newer.display(),
+        path.display()
+    )))
+}
+
+/// Lets a new file take the name of an earlier one, and prints the new name of the earlier file.
+pub(super) fn give_name_to_newer(session: &Session, newer: &Path, path: &Path) -> Result<()> {
+    let earlier = name_with_time(path, EARLIER);
+    fs::rename(path, &earlier)
+        .and_then(|()| fs::rename(newer, path))
+        .map_err(|error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display())))?;
+
+    session.print(format!("The earlier file is kept as {}.", earlier.display()));
+    Ok(())
+}
+
+/// The file that had this name before.
+pub(super) fn find_predecessor(path: &Path) -> Option<PathBuf> {
+    let start = format!("{}.{EARLIER}-", path.file_name()?.to_string_lossy());
+    list_neighbours(path, &start).pop()
+}
+
+/// The files in the directory of `path` whose names begin with `start`, in the order of their names.
+pub(super) fn list_neighbours(path: &Path, start: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(path.with_file_name(".")).into_iter().flatten().flatten();
+    let names =
+        entries.map(|entry| entry.file_name()).filter(|name| name.to_string_lossy().starts_with(start));
+
+    let mut paths = Vec::from_iter(names.map(|name| path.with_file_name(name)));
+    paths.sort();
+    paths
+}
