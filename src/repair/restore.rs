@@ -9,6 +9,7 @@ use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
 use super::connection::{Connection, Consent};
+use super::earlier_file::{find_predecessor, record_restore};
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
 use super::key_file::file_reader::{Contents, KeyReader};
@@ -16,7 +17,7 @@ use super::keys::missing::{count_missing_in_file, count_missing_on_server, descr
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
-use if_lost::{NO_PROOF, UNKNOWN_AGE, find_lost_slots};
+use if_lost::{NO_PROOF, Selection, require_no_doubt, select_empty_owners, select_lost_slots};
 use merge::{describe_merge, find_foreign_origin};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -32,14 +33,14 @@ use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
 use rce_polling::system_clock::wall_time;
 
 /// The way on for a person who follows a decision to restore, although no step has written its file.
-const NO_FILE: &str = "there is no such file. `rejoin` writes none if its node is empty, or needs no full sync. To restore from a \
-    copied data directory, load it into a temporary server, and give the HOST:PORT of that server in place of the file.";
+const NO_FILE: &str = "there is no such file. To restore from a copied data directory, load it into a temporary server, and give the \
+    HOST:PORT of that server in place of the file.";
 
 /// Where the keys come from.
 enum Source<'a> {
-    File(Box<KeyReader>),
+    File(&'a mut KeyReader),
     /// A stream from another cluster, and the slots that were found empty.
-    ForeignStream(Box<KeyReader>, SlotSet),
+    ForeignStream(&'a mut KeyReader, SlotSet),
     Server(&'a mut KeyScanner),
 }
 
@@ -109,8 +110,8 @@ pub(super) async fn restore_file(
 ) -> Result<Tally> {
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
-    let source = Source::File(Box::new(KeyReader::open(path).await?));
-    let tally = transfer(session, restorer, Batch::default(), source, slots).await?;
+    let mut reader = KeyReader::open(path).await?;
+    let tally = transfer(session, restorer, Batch::default(), Source::File(&mut reader), slots).await?;
 
     if tally.count() != keys {
         return Err(RepairError::Failed(format!(
@@ -130,26 +131,37 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         reader.contents
     };
 
-    let slots = choose_slots(session, &contents, arguments).await?;
-    if slots.is_empty() {
-        return Ok(NO_PROOF.to_owned());
+    if contents.is_empty() {
+        let earlier = find_predecessor(path)
+            .map(|file| format!(" The file that had this name before is {}.", file.display()));
+        return Ok(describe_empty(&arguments.source) + &earlier.unwrap_or_default());
     }
 
-    let missing = count_missing_in_file(session, path, &slots).await;
-    let scope = if contents.slots.is_subset(&slots) {
-        ""
-    } else {
-        " Only the owners with a proven loss are counted."
-    };
-    session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
+    let Selection { restored: slots, doubtful } = select_slots(session, &contents, arguments).await?;
+    let mut result = NO_PROOF.to_owned();
+    if !slots.is_empty() {
+        let missing = count_missing_in_file(session, path, &slots).await;
+        let scope =
+            if contents.slots.is_subset(&slots) { "" } else { " Only the owners that get keys are counted." };
+        session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
 
-    confirm_file(session, &arguments.source, &contents).await?;
-    Ok(restore_file(session, path, contents.keys, &slots).await?.to_string())
+        confirm_file(session, &arguments.source, &contents).await?;
+        result = restore_file(session, path, contents.keys, &slots).await?.to_string();
+        record_restore(path);
+    }
+
+    let missing =
+        if doubtful.is_empty() { Some(0) } else { count_missing_in_file(session, path, &doubtful).await };
+    require_no_doubt(session, missing, result)
+}
+
+fn describe_empty(name: &str) -> String {
+    format!("{name} is empty, so there is nothing to restore: 0 keys restored.")
 }
 
 /// The slots whose keys the call restores.
-async fn choose_slots(session: &mut Session, contents: &Contents, arguments: &Restore) -> Result<SlotSet> {
-    if arguments.if_lost { find_lost_slots(session, contents).await } else { Ok(SlotSet::all()) }
+async fn select_slots(session: &mut Session, contents: &Contents, arguments: &Restore) -> Result<Selection> {
+    if arguments.if_lost { select_lost_slots(session, contents).await } else { Ok(Selection::all()) }
 }
 
 /// Shows where the keys of a file are from, and asks.
@@ -206,24 +218,32 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     let mut first = Batch::default();
     if session.terminal.is_dry_run {
         reader.verify(session.terminal).await?;
-    } else if may_merge {
+    } else if may_merge || arguments.if_lost {
         first = reader.read_batch().await?.unwrap_or_default();
     }
 
-    let slots = choose_slots(session, &reader.contents, arguments).await?;
+    let Selection { restored: slots, doubtful } = select_slots(session, &reader.contents, arguments).await?;
+    let mut result = NO_PROOF.to_owned();
     if slots.is_empty() {
         // The writer of a pipe fails unless all its output is read.
         reader.verify(session.terminal).await?;
-        return Ok(NO_PROOF.to_owned());
+    } else if !reader.contents.is_empty() {
+        confirm_file(session, "The input", &reader.contents).await?;
+        let checked = reader.contents.list_own_slots();
+        let source =
+            if may_merge { Source::ForeignStream(&mut reader, checked) } else { Source::File(&mut reader) };
+        let restorer = Restorer::start(session).await?;
+        let _permit = session.reserve_transfer().await;
+        result = transfer(session, restorer, first, source, &slots).await?.to_string();
     }
 
-    confirm_file(session, "The input", &reader.contents).await?;
-    let checked = reader.contents.list_own_slots();
-    let reader = Box::new(reader);
-    let source = if may_merge { Source::ForeignStream(reader, checked) } else { Source::File(reader) };
-    let restorer = Restorer::start(session).await?;
-    let _permit = session.reserve_transfer().await;
-    Ok(transfer(session, restorer, first, source, &slots).await?.to_string())
+    if reader.contents.is_empty() {
+        return Ok(describe_empty("The input"));
+    }
+
+    // The keys have passed, so the missing ones cannot be counted any more.
+    let missing = if reader.contents.slots.is_disjoint(&doubtful) { Some(0) } else { None };
+    require_no_doubt(session, missing, result)
 }
 
 async fn restore_server(session: &mut Session, target: &Target, arguments: &Restore) -> Result<String> {
@@ -245,16 +265,20 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
              RDB file."
         )));
     }
-    if arguments.if_lost {
-        return Ok(format!("{UNKNOWN_AGE} {NO_PROOF}"));
+
+    // A count that fails can leave replies unread, so it has a connection of its own.
+    let count_missing = async |session: &Session, slots: &SlotSet| {
+        count_missing_on_server(session, connect(session).await.ok()?, info, slots).await
+    };
+    let Selection { restored: slots, doubtful } =
+        if arguments.if_lost { select_empty_owners(session, &SlotSet::all()) } else { Selection::all() };
+    let doubtful_keys = if doubtful.is_empty() { Some(0) } else { count_missing(session, &doubtful).await };
+    if slots.is_empty() {
+        return require_no_doubt(session, doubtful_keys, NO_PROOF.to_owned());
     }
 
     let keys = count_keys(info);
-    // A count that fails can leave replies unread, so it has a connection of its own.
-    let missing = match connect(session).await {
-        Ok(source) => count_missing_on_server(session, source, info).await,
-        Err(_) => None,
-    };
+    let missing = count_missing(session, &slots).await;
     session.print(format!("{}.", describe_missing(missing, keys)));
 
     let summary = format!("Restore the keys of {target} that the cluster lacks.");
@@ -264,7 +288,7 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     let libraries = scanner.read_libraries(info).await?;
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;
-    let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner), &SlotSet::all()).await?;
+    let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner), &slots).await?;
 
     if let Some(change) =
         read_state(&mut scanner.server).await?.find_change_since(&before, Reliance::RoleAndKeys)
@@ -273,7 +297,7 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
             "{target} {change} meanwhile, so keys can be missing. So far: {tally}"
         )));
     }
-    Ok(format!("{tally}{}", tally.describe_rest(keys)))
+    require_no_doubt(session, doubtful_keys, format!("{tally}{}", tally.describe_rest(keys)))
 }
 
 /// A temporary server often lacks the TLS of its cluster. It gets the password in plain text only if its URL asks for that.

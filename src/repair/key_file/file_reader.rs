@@ -26,11 +26,17 @@ pub(crate) struct Contents {
     /// The number of keys, and their slots.
     pub(crate) keys: u64,
     pub(crate) slots: SlotSet,
+    pub(crate) has_libraries: bool,
     /// Whether the end of the file was verified.
     pub(crate) is_complete: bool,
 }
 
 impl Contents {
+    /// Whether the whole file has nothing to restore.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.is_complete && self.keys == 0 && !self.has_libraries
+    }
+
     /// The slots of the saved shard, and those of the keys.
     pub(crate) fn list_own_slots(&self) -> SlotSet {
         self.origin.as_ref().map(Origin::list_slots).unwrap_or_default().union(&self.slots)
@@ -107,7 +113,10 @@ impl KeyReader {
                     batch.keys.push(SavedKey { name: take(name), expires_at, value: take(value) });
                     self.contents.keys += 1;
                 }
-                [command, _, code] if command == b"FUNCTION" => batch.libraries.push(take(code)),
+                [command, _, code] if command == b"FUNCTION" => {
+                    self.contents.has_libraries = true;
+                    batch.libraries.push(take(code));
+                }
                 [command, number] if command == b"SELECT" => {
                     self.database =
                         parse_digits(number).and_then(|it| it.try_into().ok()).ok_or(ReadError::Damaged)?;

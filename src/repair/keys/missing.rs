@@ -48,11 +48,12 @@ pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots:
     Some(counter.count)
 }
 
-/// Counts the missing keys of a standalone server. `info` is its reply.
+/// Counts the missing keys of a standalone server that are in these slots. `info` is its reply.
 pub(crate) async fn count_missing_on_server(
     session: &Session,
     mut source: Connection,
     info: &Info,
+    slots: &SlotSet,
 ) -> Option<u64> {
     let _permit = session.reserve_transfer().await;
     let mut counter = MissingKeys::new(session);
@@ -63,7 +64,8 @@ pub(crate) async fn count_missing_on_server(
         loop {
             let reply = source.call(&["SCAN", &cursor.to_string(), "COUNT", "1000"]).await.ok()?;
             let [next, Reply::Array(names)] = reply.array()? else { return None };
-            let names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
+            let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
+            names.retain(|name| slots.contains(compute_slot(name)));
             counter.look_up(database, &names).await?;
 
             cursor = next.text()?.parse().ok()?;

@@ -1,29 +1,43 @@
-//! Decides which keys `restore --if-lost` restores.
+//! Decides which keys `restore --if-lost` restores, and whether the run can tell that no other keys were lost.
 
 use crate::error::{RepairError, Result};
 use crate::key_file::file_reader::Contents;
 use crate::session::Session;
+use rce_cluster::model::formats::{format_keys, join_first};
 use rce_cluster::model::slots::SlotSet;
 
 /// The result of a run without any proof.
 pub(super) const NO_PROOF: &str = "No key is restored: no loss since the save is proven. To restore anyway, leave out --if-lost. \
     Keys that clients have deleted then come back.";
 
-/// Why a source without an origin has no proof.
-pub(super) const UNKNOWN_AGE: &str = "The source does not state when its keys were saved.";
+/// The slots of a source, by what a restore does with their keys. The other slots have had no loss.
+#[derive(Default)]
+pub(super) struct Selection {
+    /// The slots whose keys are restored.
+    pub(super) restored: SlotSet,
+    /// The slots for which nothing shows whether keys were lost.
+    pub(super) doubtful: SlotSet,
+}
 
-/// The saved slots whose owner has a proven loss. Prints the result for each owner.
-pub(super) async fn find_lost_slots(session: &mut Session, contents: &Contents) -> Result<SlotSet> {
+impl Selection {
+    /// The selection of a restore without `--if-lost`.
+    pub(super) fn all() -> Self {
+        Self { restored: SlotSet::all(), doubtful: SlotSet::new() }
+    }
+}
+
+/// Judges each owner of the saved slots, and prints the results.
+pub(super) async fn select_lost_slots(session: &mut Session, contents: &Contents) -> Result<Selection> {
     let slots = if contents.is_complete { contents.slots.clone() } else { contents.list_own_slots() };
     if !slots.is_disjoint(&session.view.coverage.unassigned) {
         return Err(RepairError::refuse("Some slots of these keys have no owner. Assign them first."));
     }
-    let Some(origin) = &contents.origin else {
-        session.print(UNKNOWN_AGE);
-        return Ok(SlotSet::new());
-    };
 
-    let mut lost = SlotSet::new();
+    // The rest of a stream can have keys in any slot.
+    let possible = if contents.is_complete { slots.clone() } else { SlotSet::all() };
+    let Some(origin) = &contents.origin else { return Ok(select_empty_owners(session, &possible)) };
+
+    let mut selection = Selection { restored: SlotSet::new(), doubtful: possible };
     let owners = session.view.owners().filter(|owner| !owner.slots.is_disjoint(&slots));
     for id in Vec::from_iter(owners.map(|owner| owner.id)) {
         session.wait_for_node(&id.to_string()).await?;
@@ -31,12 +45,62 @@ pub(super) async fn find_lost_slots(session: &mut Session, contents: &Contents) 
 
         if let Some(loss) = origin.find_loss(owner) {
             session.print(format!("The loss is proven: {owner} {loss}."));
-            lost.insert_all(&owner.slots.intersection(&slots));
+            selection.restored.insert_all(&owner.slots.intersection(&selection.doubtful));
+        } else if origin.is_kept_by(owner) {
+            session.print(format!(
+                "{owner} gets no keys: it has neither restarted nor been flushed since the save."
+            ));
         } else {
             session.print(format!(
-                "{owner} gets no keys: neither a flush nor an empty start since the save is proven."
+                "{owner} gets no keys: nothing shows whether it has lost keys since the save."
             ));
+            continue;
+        }
+        selection.doubtful = selection.doubtful.difference(&owner.slots);
+    }
+    Ok(selection)
+}
+
+/// Selects the slots whose owner has no keys. That is the only sign of a loss if a source does not state its origin.
+pub(super) fn select_empty_owners(session: &Session, slots: &SlotSet) -> Selection {
+    let mut empty = Vec::new();
+    for owner in session.view.owners() {
+        if !owner.slots.is_disjoint(slots) && owner.is_up() && !owner.is_loading() && owner.keys() == Some(0)
+        {
+            empty.push(owner);
         }
     }
-    Ok(lost)
+
+    session.print(
+        "The source does not state when its keys were saved, so only a primary without keys gets them.",
+    );
+    if !empty.is_empty() {
+        session.print(format!("These primaries have no keys: {}.", join_first(&empty, 5)));
+    }
+
+    let restored = SlotSet::union_of(empty.iter().map(|owner| &owner.slots)).intersection(slots);
+    Selection { doubtful: slots.difference(&restored), restored }
+}
+
+/// Fails unless the cluster has all keys of the doubtful slots. `missing` is the number of those that it lacks, if that is known.
+/// `result` describes what was restored to the other slots.
+pub(super) fn require_no_doubt(
+    session: &mut Session,
+    missing: Option<u64>,
+    result: String,
+) -> Result<String> {
+    let lack = match missing {
+        Some(0) => return Ok(result),
+        Some(keys) => format!("The cluster still lacks {} of the source.", format_keys(keys)),
+        None => "The cluster may still lack keys of the source.".to_owned(),
+    };
+
+    if result != NO_PROOF {
+        session.print(result);
+    }
+    session.set_way_forward([]);
+    Err(RepairError::Failed(format!(
+        "{lack} Nothing shows whether they were lost, or deleted by clients. To restore anyway, leave out --if-lost. Keys that \
+         clients have deleted then come back."
+    )))
 }

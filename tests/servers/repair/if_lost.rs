@@ -22,11 +22,9 @@ fn deletes_of_clients_are_no_loss() {
     operator.downgrade("old");
     delete_keys(node, "b", 4000);
     delete_keys(node, "f", 1);
-    for name in ["keys", "old"] {
-        operator.run(&format!("restore {name} {node} --if-lost --yes")).expect(0, "No key is restored");
-        operator
-            .run_with_input(&format!("restore - {node} --if-lost --yes"), name)
-            .expect(0, "No key is restored");
+    for (name, code, text) in [("keys", 0, "No key is restored"), ("old", 1, "Nothing shows whether")] {
+        operator.run(&format!("restore {name} {node} --if-lost --yes")).expect(code, text);
+        operator.run_with_input(&format!("restore - {node} --if-lost --yes"), name).expect(code, text);
     }
     operator.run(&format!("promote {replica} --yes")).expect(0, "");
     operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
@@ -56,7 +54,7 @@ fn flush_since_the_save_is_named_and_restored() {
 }
 
 #[test]
-fn flush_of_unknown_age_is_no_loss() {
+fn flush_of_unknown_age_is_left_to_the_person() {
     skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
     let (node, replica) = (cluster.primary(0), cluster.replica(0));
@@ -66,7 +64,7 @@ fn flush_of_unknown_age_is_no_loss() {
     Client::new(node).send("FLUSHALL");
     write_keys(&cluster, node, "b", "new", 100);
     operator.run(&format!("save {replica} keys --yes")).expect(0, "Saved 100 keys");
-    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(1, "still lacks 100 keys");
 }
 
 #[test]
@@ -81,7 +79,7 @@ fn restart_is_a_loss_only_without_the_files() {
         Client::new(node).send("SAVE");
         Fault::Killed.apply(&cluster, node).bring_back();
         let call = format!("restore keys {node} --if-lost --yes");
-        operator.run(&call).expect(0, "To restore anyway, leave out --if-lost");
+        operator.run(&call).expect(1, "To restore anyway, leave out --if-lost");
         assert_eq!(count_keys(&cluster, node), 100);
 
         let stopped = Fault::Killed.apply(&cluster, node);
@@ -112,13 +110,13 @@ fn only_the_owner_with_a_proof_gets_keys() {
     for source in ["keys", "-"] {
         Client::new(node).send("FLUSHALL");
         let call = format!("restore {source} {node} --if-lost --yes");
-        operator.run_with_input(&call, "keys").expect(0, "10 keys restored, 100 left out");
+        operator.run_with_input(&call, "keys").expect(1, "10 keys restored, 100 left out");
         assert_eq!(count_keys(&cluster, other), 0);
     }
 }
 
 #[test]
-fn queue_that_drained_before_a_restart_is_no_loss() {
+fn queue_that_drained_before_a_restart_is_not_restored() {
     skip_without_server!();
     let cluster = boot(Cluster::of(1, 0).conf("save 3600 1"));
     let operator = Operator::new();
@@ -130,7 +128,8 @@ fn queue_that_drained_before_a_restart_is_no_loss() {
     Client::new(node).send("SAVE");
     Fault::Killed.apply(&cluster, node).bring_back();
 
-    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(1, "Nothing shows whether");
+    assert_eq!(count_keys(&cluster, node), 0);
 }
 
 #[test]
@@ -154,18 +153,59 @@ fn dry_run_counts_the_keys_that_the_cluster_lacks() {
     operator.run(&call).expect(0, "lacks an unknown number");
 }
 
+fn find_released_file(version: &str) -> String {
+    format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Scripts for version 0.9.0 rely on this.
 #[test]
-fn source_without_an_origin_proves_no_loss() {
+fn source_without_an_origin_is_restored_into_an_empty_cluster() {
     skip_without_server!();
-    let (cluster, server, operator) = (boot(Cluster::of(1, 0)), Standalone::start(), Operator::new());
+    let cluster = boot(Cluster::of(3, 0));
     let node = cluster.primary(0);
-    Client::new(&server.address).send("MSET a 1 b 2");
-    write_keys(&cluster, node, "b", "", 1);
-    for source in [&*server.address, concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp")] {
-        let call = format!("restore {source} {node} --if-lost --yes");
-        operator.run(&call).expect(0, "No key is restored");
+    let operator = Operator::new();
+    let server = Standalone::start();
+    Client::new(&server.address).send("MSET a 1 b 2 c 3 f 4");
+    std::fs::copy(find_released_file("0.6.0"), operator.path("keys")).unwrap();
+
+    for source in [&*server.address, "keys", "-"] {
         cluster.all(&["FLUSHALL"]);
-        operator.run(&call).expect(0, "does not state when");
-        assert_eq!(count_keys(&cluster, node), 0);
+        let call = format!("restore {source} {node} --if-lost --yes");
+        operator.run_with_input(&call, "keys").expect(0, "4 keys restored");
+    }
+
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
+}
+
+#[test]
+fn source_without_an_origin_fails_for_an_owner_with_other_keys() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    let server = Standalone::start();
+    Client::new(&server.address).send("MSET a 1 b 2 c 3");
+    std::fs::copy(find_released_file("0.6.0"), operator.path("keys")).unwrap();
+
+    for source in [&*server.address, "keys", "-"] {
+        cluster.all(&["FLUSHALL"]);
+        write_keys(&cluster, node, "b", "own", 1);
+
+        let call = format!("restore {source} {node} --if-lost --yes");
+        operator.run_with_input(&call, "keys").expect(1, "Nothing shows whether");
+
+        assert_eq!(count_keys(&cluster, node), 1);
+        assert_ne!(count_keys(&cluster, cluster.primary(1)), 0);
+    }
+}
+
+#[test]
+fn released_file_of_another_cluster_does_not_pass_as_no_loss() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+
+    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0"] {
+        let call = format!("restore {} {} --if-lost --yes", find_released_file(version), cluster.primary(0));
+        Operator::new().run(&call).expect(1, "still lacks 4 keys");
     }
 }

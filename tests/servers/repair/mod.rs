@@ -19,6 +19,7 @@ mod guarantees;
 mod harness;
 mod holds;
 mod if_lost;
+mod incidents;
 mod logins;
 mod membership;
 mod orphans;

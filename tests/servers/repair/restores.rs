@@ -62,7 +62,7 @@ fn restore_reports_what_the_cluster_cannot_take() {
     operator.run(&format!("restore {node} {node} --yes")).expect(1, "is in cluster mode");
     operator
         .run(&format!("restore missing.resp {node} --yes"))
-        .expect(4, "Cannot read missing.resp: there is no such file. `rejoin` writes none");
+        .expect(4, "Cannot read missing.resp: there is no such file");
 
     let mut client = Client::new(&source.address);
     client.send("SET {b}small value");

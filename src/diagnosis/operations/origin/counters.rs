@@ -22,8 +22,8 @@ pub(super) struct Counters {
     /// The id of its node. Files up to version 0.9.0 lack it.
     pub(super) node: String,
     pub(super) run_id: String,
-    /// All its commands. Version 0.9.0 reads it.
-    commands: u64,
+    /// All its commands. A lower number shows that the counters were reset.
+    pub(super) commands: u64,
     pub(super) flushes: u64,
     /// Version 0.8.0 reads it.
     assignments: u64,

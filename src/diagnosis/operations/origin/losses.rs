@@ -53,6 +53,20 @@ impl Origin {
         self.has_started_without_dataset(owner).then_some(Loss::EmptyStart)
     }
 
+    /// Whether a primary is proven to have had no loss since the save. A restart leaves that open, because it resets the count of
+    /// flushes.
+    pub fn is_kept_by(&self, owner: &Member) -> bool {
+        let Some(now) = Counters::from_member(owner) else { return false };
+        let Some(before) = self.find_counters(&now) else { return false };
+        if now.flushes != before.flushes || now.commands < before.commands {
+            return false;
+        }
+
+        // A primary takes a new replication id when its first replica connects, so another id alone is no other dataset.
+        let Some(info) = owner.info() else { return false };
+        self.is_in_history_of(info) || info.unsigned("total_net_repl_input_bytes") == Some(0)
+    }
+
     /// Whether the file has the counters of any process of this node.
     fn has_counters_of(&self, node: &Member) -> bool {
         let id = node.id.to_string();
