@@ -1,7 +1,5 @@
 //! Which files belong to the present incident, and which syncs `rejoin` reports.
 
-use std::time::Duration;
-
 use redis_cluster_exporter::model::time::WallTime;
 use redis_cluster_exporter::operations::origin::{IncidentEnd, Origin};
 use redis_cluster_exporter::operations::rejoin::links::{
@@ -26,7 +24,7 @@ fn save_replica(cluster: &Cluster) -> Origin {
 }
 
 fn after_hours(hours: u64) -> WallTime {
-    WallTime(0).plus(Duration::from_secs(hours * 3600))
+    WallTime::from_seconds(hours as f64 * 3600.0)
 }
 
 fn cut_off_replica() -> Cluster {
