@@ -249,8 +249,8 @@ impl NodeStateTracker {
             states.directions_followed_at.extend(node.directions_followed_at.map(|at| (*id, at)));
 
             if let Some(last_writes) = &node.last_writes
-                && view.member(*id).is_some_and(|it| !it.is_up())
-                && let Some(replicated) = last_writes.judge()
+                && let Some(member) = view.member(*id).filter(|it| !it.is_up())
+                && let Some(replicated) = last_writes.judge(view, member)
             {
                 states.replicated.insert(*id, replicated);
             }

@@ -39,6 +39,8 @@ pub struct Absence {
     pub has_missed_loss: bool,
     /// Slots have left the successor without a migration.
     pub has_missed_loss_of_slots: bool,
+    /// Slots have left the successor in a migration.
+    pub has_missed_migration: bool,
     /// The calls of [`DELETING_COMMANDS`] that the successor was seen to run.
     pub missed_deletes: u64,
 }
@@ -96,6 +98,8 @@ struct SinceApplied {
     is_incomplete: bool,
     has_own_writes: bool,
     has_missed_loss_of_slots: bool,
+    #[serde(default)]
+    has_missed_migration: bool,
     /// The exporter was away for long.
     is_unobserved: bool,
     /// The successor, and its calls of [`DELETING_COMMANDS`] when they were first read.
@@ -281,6 +285,7 @@ impl AbsenceTracker {
             has_own_writes: node.since_applied.has_own_writes,
             has_missed_loss: lost_keys_at.is_some_and(is_missed),
             has_missed_loss_of_slots: has_lost_slots || lost_slots_at.is_some_and(is_missed),
+            has_missed_migration: node.since_applied.has_missed_migration,
             missed_deletes: node.follow_deletes(successor),
         })
     }
@@ -296,7 +301,7 @@ impl NodeCopy {
     ) -> Option<Start> {
         let since = &mut self.since_applied;
         if let Some(replicated) = facts.replicated.get(&member.id) {
-            since.was_replicated = *replicated != Replicated::Incompletely;
+            since.was_replicated = matches!(replicated, Replicated::UpTo(_));
         }
 
         let start = self.dataset.update(member, now);
@@ -369,6 +374,7 @@ impl NodeCopy {
         let migrations = successor.count_calls(&MIGRATING_COMMANDS);
         if migrations != 0 && migrations != applied.migrations {
             applied.slots = applied.slots.difference(&taken);
+            self.since_applied.has_missed_migration = true;
             return self.since_applied.has_missed_loss_of_slots;
         }
 

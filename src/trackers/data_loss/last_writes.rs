@@ -1,7 +1,9 @@
 //! Follows which replicas have the last writes of a primary, also after the primary has stopped replying.
 //!
 //! A replica has them if it had a link at the last reply of the primary, has reached the offset of that reply, and has stayed
-//! connected to the cluster since. Writes after that reply are not seen: every failover can lose those of the last moment.
+//! connected to the cluster since. Writes after that reply are not seen. If the primary has stopped, they are those of the last moment,
+//! which every failover can lose. A silent primary may be cut off together with clients, and confirms their writes until
+//! `cluster-node-timeout` has passed. So its last writes are unknown, unless it took no writes.
 //!
 //! If the primary was cut off and refused writes at that reply, its successor need not have the pings and expiries after its last
 //! write. If it still accepted writes, missing pings show a broken link, behind which it may have taken more writes.
@@ -15,6 +17,9 @@ use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{Presence, find_winner};
 
+/// A primary counts as taking writes for so many seconds after the last write that a poll has shown.
+const QUIET_SECONDS: f64 = 300.0;
+
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LastWrites {
@@ -24,25 +29,51 @@ pub(crate) struct LastWrites {
     receivers: Vec<NodeId>,
     /// It claimed no slots at that reply, so it took no writes.
     is_idle: bool,
+    /// The last reply that showed a new write of a client.
+    #[serde(default)]
+    written_at: Option<MonotonicTime>,
+    /// At its last reply, it refused writes because it was cut off, or no client had written for [`QUIET_SECONDS`].
+    #[serde(default)]
+    is_quiet: bool,
+    /// A poll since its last reply has not reached its host, so it may have served other clients before it stopped.
+    #[serde(default)]
+    was_out_of_reach: bool,
 }
 
 /// Whether the last writes of a primary that does not reply are on another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replicated {
-    /// A replica has the writes up to the poll at this time.
+    /// A replica has the writes up to the poll at this time. The primary has stopped then, or took no writes.
     UpTo(MonotonicTime),
+    /// A replica has the writes up to the last reply, but the primary may have confirmed more since.
+    Unknown,
     /// Each replica lagged, had no link, or was away.
     Incompletely,
 }
 
 impl LastWrites {
     /// `None` if no poll has shown the primary, and nothing speaks against its replicas.
-    pub(crate) fn judge(&self) -> Option<Replicated> {
-        match self.offset {
-            _ if self.receivers.is_empty() && !self.is_idle => Some(Replicated::Incompletely),
-            Some((_, at)) => Some(Replicated::UpTo(at)),
-            None => None,
+    pub(crate) fn judge(&self, view: &ClusterView, primary: &Member) -> Option<Replicated> {
+        if self.receivers.is_empty() && !self.is_idle {
+            return Some(Replicated::Incompletely);
         }
+
+        let (_, replied_at) = self.offset?;
+        let has_stopped = view.is_stopped(primary) && !self.was_out_of_reach;
+        if has_stopped || self.is_idle || self.is_quiet {
+            return Some(Replicated::UpTo(replied_at));
+        }
+        Some(Replicated::Unknown)
+    }
+
+    /// Compares a reply with the previous one. `last_write` is the offset at which the writes of clients end.
+    fn follow_writes(&mut self, offset: u64, last_write: u64, now: MonotonicTime) {
+        let Some((before, _)) = self.offset else { return };
+        let has_written = offset < before || last_write > before;
+        if has_written {
+            self.written_at = Some(now);
+        }
+        self.is_quiet = self.written_at.is_none_or(|at| now.seconds_since(at) >= QUIET_SECONDS);
     }
 
     /// Removes the replicas that turn out to lack writes. Once one of them is promoted, the others copy it.
@@ -70,7 +101,10 @@ pub(crate) fn update_last_writes(
         && let Some(offset) = own.offset
     {
         let last = known.get_or_insert_default();
+        let last_write = writes.find_last_write(&own.replid, offset);
+        last.follow_writes(offset, last_write, view.polled_at);
         last.offset = Some((offset, view.polled_at));
+        last.was_out_of_reach = false;
         last.is_idle = member.claimed_slots().is_some_and(SlotSet::is_empty);
 
         last.receivers.clear();
@@ -78,17 +112,25 @@ pub(crate) fn update_last_writes(
         last.receivers.extend(linked.filter(|replica| !is_away(replica, view)).map(|replica| replica.id));
 
         if member.flagged_by > 0 && member.cluster_info().is_some_and(|info| !info.state_ok) {
-            last.offset = Some((writes.find_last_write(&own.replid, offset), view.polled_at));
+            last.offset = Some((last_write, view.polled_at));
+            last.is_quiet = true;
             let winner =
                 find_winner(view, member).filter(|it| writes.measure_own_writes(member, it) == Some(0));
             last.receivers.extend(winner.map(|winner| winner.id));
         }
     } else if known.is_some() || member.owns_slots() {
         let receivers = || view.followers(member.id).map(|replica| replica.id).collect();
-        known
-            .get_or_insert_with(|| LastWrites { receivers: receivers(), ..LastWrites::default() })
-            .follow_receivers(view);
+        let last =
+            known.get_or_insert_with(|| LastWrites { receivers: receivers(), ..LastWrites::default() });
+        last.follow_receivers(view);
+        last.was_out_of_reach |= is_out_of_reach(member, view);
     }
+}
+
+/// Whether a silent node accepts no connection. A server that crashes still accepts them while it writes its report.
+fn is_out_of_reach(node: &Member, view: &ClusterView) -> bool {
+    view.find_presence(node) == Presence::Silent
+        && node.error_cause().is_some_and(|cause| !cause.is_missing_reply())
 }
 
 /// Whether a replica may have received the writes up to an offset.

@@ -99,11 +99,13 @@ pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId
         .is_some_and(|change| change.is_in_outage)
 }
 
-/// Whether a replica has the writes of a primary up to its last reply. If so, the age is that of the reply.
+/// Whether a replica has the last writes of a primary. If so, the age is that of the last reply. Never seen if the primary may have
+/// confirmed writes since.
 pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
-    let seen = context.history.times.nodes.replicated.get(&id).map(|replicated| match *replicated {
-        Replicated::UpTo(at) => (true, at),
-        Replicated::Incompletely => (false, context.view.polled_at),
+    let seen = context.history.times.nodes.replicated.get(&id).and_then(|replicated| match *replicated {
+        Replicated::UpTo(at) => Some((true, at)),
+        Replicated::Incompletely => Some((false, context.view.polled_at)),
+        Replicated::Unknown => None,
     });
     remember(context, seen)
 }
