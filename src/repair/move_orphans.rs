@@ -22,7 +22,7 @@ use rce_diagnosis::operations::arguments::MoveOrphans;
 use rce_diagnosis::operations::decision::Announcement;
 use rce_diagnosis::operations::key_access::{find_abandoned_imports, find_owners};
 use rce_diagnosis::operations::origin::Origin;
-use rce_diagnosis::operations::routes::{Route, Routes};
+use rce_diagnosis::operations::routes::describe_unmovable_slot;
 use rce_diagnosis::operations::server_state::Reliance;
 
 /// The orphaned keys of a node, before anything moves.
@@ -168,16 +168,5 @@ async fn copy_batch<'a>(
 
 /// Refuses unless each slot is served by a primary other than `node`, and is not migrating.
 fn check_owners(session: &Session, node: NodeId, slots: &SlotSet) -> Result<()> {
-    let routes = Routes::from_view(&session.view);
-    let own = session.view.member(node).and_then(|node| node.replies_at());
-    for slot in slots.iter() {
-        let reason = match routes.find(slot) {
-            Route::Owner(owner) if Some(owner) != own => continue,
-            Route::Owner(_) => "the other nodes report that this node owns it",
-            Route::Moving { .. } => "it is migrating. Finish that first, with `repair close-slots`",
-            Route::Blocked(reason) => reason,
-        };
-        return Err(RepairError::refuse(format!("The keys of the slot {slot} cannot move now: {reason}.")));
-    }
-    Ok(())
+    describe_unmovable_slot(&session.view, node, slots).map_or(Ok(()), |text| Err(RepairError::refuse(text)))
 }

@@ -220,7 +220,7 @@ impl Trackers {
         let transfers = self.slot_transfers.update(view, previous, &migrations);
         self.client_writes.update(view, previous);
         update_key_histories(&mut self.key_histories, view);
-        update_orphaned_keys(&mut self.orphaned_keys, view);
+        let heirs_of_orphans = update_orphaned_keys(&mut self.orphaned_keys, view);
         let (moved_losses, nodes_with_moves) =
             self.moves.update(view, changes, &migrations, &self.orphaned_keys);
         let data_losses = self.data_loss.update(view, previous, changes);
@@ -321,6 +321,7 @@ impl Trackers {
                 .into_iter()
                 .chain(full_nodes)
                 .chain(nodes_with_kept_keys)
+                .chain(heirs_of_orphans)
                 .collect(),
             fullest_slots,
             defragmentation: self.defragmentation.update(view),

@@ -2,7 +2,7 @@
 //! replayed without its history, with a missed poll, with shifted polls, and with hostile names. The steps are checked in
 //! each of these polls.
 
-mod first_operation;
+pub(crate) mod first_operation;
 mod five_rules;
 pub(crate) mod headlines;
 pub(crate) mod hostile_names;

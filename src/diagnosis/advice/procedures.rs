@@ -5,6 +5,7 @@
 //! placeholders and the code in the rest of that sentence are the arguments. Nothing is done if the first role has no node.
 
 mod copies;
+mod departures;
 mod pods;
 mod promotions;
 mod returns;
@@ -65,7 +66,8 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
     Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
     Procedure { name: "let-several-nodes-rejoin", assign_roles: returns::rejoin_several },
-    Procedure { name: REPLACE, assign_roles: returns::replace },
+    Procedure { name: "give-up-a-hold", assign_roles: departures::give_up_hold },
+    Procedure { name: REPLACE, assign_roles: departures::replace },
     Procedure { name: FIND_MISSING_PODS, assign_roles: pods::find_missing_pods },
     Procedure { name: "attach-a-new-pod", assign_roles: pods::attach },
     Procedure { name: PROMOTE, assign_roles: promotions::promote },
@@ -76,6 +78,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "wait-for-absent-nodes", assign_roles: slots::wait_for_absent_nodes },
     Procedure { name: WAIT_BEFORE_REBALANCE, assign_roles: slots::wait_before_rebalance },
     Procedure { name: "close-an-open-slot", assign_roles: slots::close_slots },
+    Procedure { name: "move-orphaned-keys", assign_roles: slots::move_orphans },
     Procedure { name: GIVE_UP, assign_roles: promotions::give_up_shard },
 ];
 
@@ -142,9 +145,18 @@ pub(super) struct Progress {
     pub(super) returned: BTreeSet<NodeId>,
     /// The replicas that were promoted.
     pub(super) promoted: BTreeSet<NodeId>,
+    /// The nodes that were stopped permanently.
+    pub(super) stopped: BTreeSet<NodeId>,
 }
 
 impl Progress {
+    /// Forgets which nodes were saved, because a person may not have followed these steps.
+    pub(super) fn forget_copies(&mut self) {
+        self.saved.clear();
+        self.files.clear();
+        self.copied.clear();
+    }
+
     /// Adds what a procedure has done with these roles. `ids` are the nodes of its first argument.
     pub(super) fn record(&mut self, name: &str, ids: &[NodeId], roles: &Finding) {
         match name {

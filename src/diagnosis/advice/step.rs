@@ -86,6 +86,8 @@ pub(super) enum ActionEffect {
     MayStart,
     /// It leaves a copy of the files of a server.
     CopiesFiles,
+    /// Afterwards, the server does not run.
+    Stops,
     Other,
 }
 
@@ -95,6 +97,7 @@ impl ActionEffect {
             "start" | "resume" | "resume_or_start" | "reconnect" => Self::BringsBack,
             "start_with_old_volume" => Self::MayStart,
             "copy_data_directory" | "copy_rdb_file" | "save_on_host" => Self::CopiesFiles,
+            "keep_stopped" => Self::Stops,
             _ => Self::Other,
         }
     }

@@ -48,6 +48,8 @@ pub(super) struct StepList<'a> {
     pub(super) first_dangerous: Option<usize>,
     /// Position in the runbook of the last step that has saved a copy.
     last_saving: Option<usize>,
+    /// Position in the runbook of the last step that has promoted a replica.
+    last_promotion: Option<usize>,
     /// Whether settings that the list changes only for a while must stay as they are.
     skips_settings: bool,
     needs_split_brain_warning: bool,
@@ -67,6 +69,7 @@ impl<'a> StepList<'a> {
             operation: 0,
             first_dangerous: None,
             last_saving: None,
+            last_promotion: None,
             skips_settings: false,
             needs_split_brain_warning: !check.steps.ends_split_brain && has_unsaved_loser(finding, view),
             may_need_quorum_warning: !check.steps.restores_votes && view.facts.has_gossip && !view.is_pasted,
@@ -96,7 +99,8 @@ impl<'a> StepList<'a> {
     }
 
     /// Empties the list, and returns the missing nodes that its steps waited for and that own no slots after those steps.
-    /// Returns no nodes on a managed service, whose provider replaces them.
+    /// If such a node still owns slots, the steps up to the promotion of its replica stay. Returns no nodes on a managed service, whose
+    /// provider replaces them.
     pub(super) fn start_again_without_missing_nodes(&mut self) -> Vec<&'a Member> {
         let view = self.view;
         let promoted = &self.progress.promoted;
@@ -106,8 +110,14 @@ impl<'a> StepList<'a> {
             .retain(|node| !node.owns_slots() || view.followers(node.id).any(|it| promoted.contains(&it.id)));
         missing.sort_by_key(|node| &node.label);
 
+        self.progress.forget_copies();
+        self.last_saving = None;
         self.progress.returned.retain(|id| missing.iter().all(|node| node.id != *id));
-        self.steps.clear();
+        self.progress.returned.retain(|id| view.member(*id).is_some_and(|node| !node.is_up()));
+
+        let needs_promotion = missing.iter().any(|node| node.owns_slots());
+        let last_kept = if needs_promotion { self.last_promotion } else { None };
+        self.steps.retain(|step| last_kept.is_some_and(|last| step.operation <= last));
         self.has_ended = false;
         missing
     }
@@ -181,8 +191,12 @@ impl<'a> StepList<'a> {
             }
         }
 
+        let promoted_before = self.progress.promoted.len();
         if !self.has_ended {
             self.progress.record(name, &nodes, &roles);
+        }
+        if self.progress.promoted.len() > promoted_before {
+            self.last_promotion = Some(self.operation);
         }
         if self.steps.len() > start && matches!(effect.kind, EffectKind::Save | EffectKind::Release) {
             self.last_saving = Some(self.operation);
@@ -320,6 +334,9 @@ impl<'a> StepList<'a> {
         if effect == ActionEffect::BringsBack {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));
         }
+        if effect == ActionEffect::Stops {
+            self.progress.stopped.extend(nodes.iter().map(|node| node.id));
+        }
         if effect == ActionEffect::CopiesFiles {
             self.progress.copied.extend(nodes.iter().map(|node| node.id));
         }
@@ -375,7 +392,8 @@ impl<'a> StepList<'a> {
         self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
     }
 
-    /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down.
+    /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down. A
+    /// hold is not enough for a stopped node, which can copy another primary, or delete keys when it loads its files.
     fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
         if template.action.map(ActionEffect::from_name) != Some(ActionEffect::BringsBack) {
             return false;
@@ -391,7 +409,8 @@ impl<'a> StepList<'a> {
                 && self.view.find_presence(primary) == Presence::Stopped;
             // A replica also copies another server that has the address of its primary.
             let has_no_other_source = primary.has_its_address() || self.progress.has_outside_hold;
-            self.progress.holding.contains(&primary.id) || (stays_down && has_no_other_source)
+            let is_held = self.progress.holding.contains(&primary.id) && !self.view.is_stopped(node);
+            is_held || (stays_down && has_no_other_source)
         })
     }
 

@@ -95,6 +95,7 @@ pub(super) fn build_last_resort(
         let missing = list.start_again_without_missing_nodes();
         let roles = Finding::default().with_nodes(role::GONE, missing);
         list.call(REPLACE, &[role::GONE], &roles, "");
+        list.offer_restore();
         placeholders::fill_in_text(IF_NODE_STAYS_AWAY, &roles, view)
     };
 

@@ -11,6 +11,7 @@ use clap::Args;
 pub use keys::{CutAof, Hold, MoveOrphans, Rejoin, Release, Restore, Save, Saved};
 pub use topology::{Assign, CloseSlots, CopyFunctions, Forget, Meet, Promote, Resync, Set, Wait};
 use values::parse_node;
+pub(crate) use values::parse_slots;
 
 /// Arguments of the command `repair`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]

@@ -143,6 +143,13 @@ pub(super) fn may_lose_keys(view: &ClusterView, replica: &Member) -> bool {
     replica.is_loading() || (replica.keys() != Some(0) && !is_copy && !is_spare_copy(view, replica))
 }
 
+/// The replicas that wait for the server at `primary`, and may have keys of their own.
+pub fn list_endangered_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec<&'a Member> {
+    let mut replicas = find_waiting_replicas(view, primary);
+    replicas.retain(|replica| may_lose_keys(view, replica));
+    replicas
+}
+
 /// Refuses a release after which a replica would delete its keys.
 ///
 /// # Errors
@@ -154,8 +161,7 @@ pub fn check_release(view: &ClusterView, primary: &Target) -> Result<(), Refusal
 
 /// Names a replica that deletes keys of its own as soon as it gets a full sync from the server at `primary`, or from its successor.
 pub fn describe_endangered_replica(view: &ClusterView, primary: &Target) -> Option<String> {
-    let replica =
-        find_waiting_replicas(view, primary).into_iter().find(|replica| may_lose_keys(view, replica))?;
+    let replica = *list_endangered_replicas(view, primary).first()?;
     Some(format!(
         "{replica} waits for a full sync, and would delete its {}. Run `repair rejoin {} --no-restore`, which saves them first.",
         replica.keys().filter(|keys| *keys > 0).map_or("keys".to_owned(), |keys| format_count(keys, "key")),

@@ -2,9 +2,9 @@
 
 use super::topology::set::FULL_COVERAGE;
 use rce_cluster::model::address::Target;
-use rce_cluster::model::cluster_nodes::SlotDirection;
+use rce_cluster::model::cluster_nodes::{NodeId, SlotDirection};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::shard::{Presence, Votes};
 
 /// Where the keys of a slot belong.
@@ -67,6 +67,22 @@ impl Routes {
     pub fn find(&self, slot: u16) -> &Route {
         &self.routes[self.by_slot[usize::from(slot)]]
     }
+}
+
+/// Why the orphaned keys of a node in these slots cannot move now. Each slot must be served by another primary, and must not be migrating.
+pub fn describe_unmovable_slot(view: &ClusterView, node: NodeId, slots: &SlotSet) -> Option<String> {
+    let routes = Routes::from_view(view);
+    let own = view.member(node).and_then(Member::replies_at);
+    for slot in slots.iter() {
+        let reason = match routes.find(slot) {
+            Route::Owner(owner) if Some(owner) != own => continue,
+            Route::Owner(_) => "the other nodes report that this node owns it",
+            Route::Moving { .. } => "it is migrating. Finish that first, with `repair close-slots`",
+            Route::Blocked(reason) => reason,
+        };
+        return Some(format!("The keys of the slot {slot} cannot move now: {reason}."));
+    }
+    None
 }
 
 /// The primaries that refuse all keys only because they require full coverage, and another shard is down.

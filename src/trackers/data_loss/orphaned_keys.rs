@@ -7,13 +7,17 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::KeyCount;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Adds the key counts that finished before this poll; most polls have none.
-pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>, view: &ClusterView) {
+/// Adds the key counts that finished before this poll; most polls have none. Returns the primaries whose keys are to be counted now,
+/// because they may have got orphaned keys in a failover.
+pub(crate) fn update_orphaned_keys(
+    orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
+    view: &ClusterView,
+) -> Vec<NodeId> {
     orphans.retain(|id, _| view.member(*id).is_some());
     for snapshot in view.snapshots() {
         let (Ok(count), Ok(reply)) = (&snapshot.full_key_count, &snapshot.cluster_nodes) else { continue };
@@ -25,7 +29,9 @@ pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
         let own_slots = reply.owned_or_importing_slots();
         let Some(mut keys) = count_orphaned_keys(count, &own_slots) else { continue };
         let mut confirmations = u32::from(keys > 0);
-        if let Some(previous) = orphans.get(&reply.myself).filter(|previous| previous.keys > 0 && keys > 0) {
+        let inherited = take_count_of_former_primary(orphans, view, reply.myself);
+        let previous = inherited.as_ref().or(orphans.get(&reply.myself));
+        if let Some(previous) = previous.filter(|previous| previous.keys > 0 && keys > 0) {
             keys = keys.min(previous.keys);
             confirmations += previous.confirmations;
         }
@@ -33,6 +39,25 @@ pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
         let slots = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
         orphans.insert(reply.myself, OrphanedKeys { keys, slots, confirmations, counted_at: view.polled_at });
     }
+
+    let holders = orphans.iter().filter(|(_, found)| found.keys > 0).filter_map(|(id, _)| view.member(*id));
+    holders.filter_map(|node| find_copied_primary(view, node)).map(|primary| primary.id).collect()
+}
+
+/// Removes and returns the orphaned keys that were counted on a node which follows this primary now.
+fn take_count_of_former_primary(
+    orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
+    view: &ClusterView,
+    primary: NodeId,
+) -> Option<OrphanedKeys> {
+    let mut replicas = view.followers(primary).filter(|replica| find_copied_primary(view, replica).is_some());
+    let former = replicas.find(|replica| orphans.get(&replica.id).is_some_and(|found| found.keys > 0))?;
+    orphans.remove(&former.id)
+}
+
+/// The primary whose writes a node receives.
+fn find_copied_primary<'a>(view: &'a ClusterView, node: &Member) -> Option<&'a Member> {
+    view.primary_of(node).filter(|primary| primary.is_followed_by(node))
 }
 
 /// Number of keys (DBSIZE) less those in slots that the node owns or imports. `None` if the node got or lost slots since

@@ -1,5 +1,6 @@
 //! Gives the first operation of a list of steps to its own decision. A step must never print a call that `repair` refuses.
 
+use rce_cluster::shard::is_absent;
 use redis_cluster_exporter::advice::MarkedStep;
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
@@ -63,12 +64,16 @@ fn is_running(node: &Member) -> bool {
 }
 
 /// The decision of an operation, as far as a poll shows it. What only a further command shows, such as hidden keys, is taken as empty.
-fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
+pub(crate) fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
     let find =
         |name: &String| find_node(view, name).map(|node| node.id).map_err(|refusal| refusal.to_string());
     let find_all = |names: &[String]| names.iter().map(find).collect::<Result<Vec<_>, _>>();
     let find_absent = |name: &String| find_former_holder(view, name).map_or_else(|| find(name), Ok);
     let locate = |name: &String| find_target(view, name).map_err(|refusal| refusal.to_string());
+    let locate_running = |name: &String| match find_node(view, name) {
+        Ok(node) if !is_running(node) => Err(format!("{node} does not reply.")),
+        _ => locate(name).map(drop),
+    };
     match operation {
         Operation::Promote(it) => {
             decide_promotion(it, find(&it.node)?, it.replaces.as_ref().map(find_absent).transpose()?, view)
@@ -88,13 +93,13 @@ fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
             let (to, from) =
                 (it.to.as_ref().map(find).transpose()?, it.from.as_ref().map(find_absent).transpose()?);
             let request = assign::Request { slots: it.slots.clone(), to, from, is_gone: it.owner_is_gone };
-            accept(assign::decide(view, &request, &count_keys(view)))
+            accept(view, assign::decide(view, &request, &count_keys(view)))
         }
         Operation::CloseSlots(it) => match &it.target {
-            Some(target) => accept(close_slots::decide_move(view, find(&it.owner)?, find(target)?)),
-            None => accept(close_slots::decide_keep(view, find(&it.owner)?, &Census::new())),
+            Some(target) => accept(view, close_slots::decide_move(view, find(&it.owner)?, find(target)?)),
+            None => accept(view, close_slots::decide_keep(view, find(&it.owner)?, &Census::new())),
         },
-        Operation::Set(it) => accept(set::decide(view, &it.name, &it.value, &find_all(&it.nodes)?)),
+        Operation::Set(it) => accept(view, set::decide(view, &it.name, &it.value, &find_all(&it.nodes)?)),
         Operation::Forget(it) => {
             let ids = Vec::from_iter(it.nodes.iter().filter_map(|name| find_absent(name).ok()));
             // The step is for a node that never becomes usable again.
@@ -105,9 +110,9 @@ fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
             {
                 return Ok(());
             }
-            accept(forget::decide(view, &ids, &find_all(&it.on)?))
+            accept(view, forget::decide(view, &ids, &find_all(&it.on)?))
         }
-        Operation::Resync(it) => accept(resync::decide(view, find(&it.node)?)),
+        Operation::Resync(it) => accept(view, resync::decide(view, find(&it.node)?)),
         Operation::Meet(it) => {
             let read = |name| read_server(view, &locate(name).ok()?);
             // A server outside the cluster is not in the poll.
@@ -117,18 +122,25 @@ fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
                 return Ok(());
             };
             if it.as_replica {
-                accept(meet::decide_as_replicas(view, &guide, &nodes, &[]))
+                accept(view, meet::decide_as_replicas(view, &guide, &nodes, &[]))
             } else {
-                accept(meet::decide(view, &guide, &nodes))
+                accept(view, meet::decide(view, &guide, &nodes))
             }
         }
-        // They depend on keys, files or libraries. Their nodes must exist.
-        Operation::Save(it) => locate(&it.node).map(drop),
+        // They depend on keys, files or libraries. Their nodes must be there.
+        Operation::Save(it) => locate_running(&it.node),
         Operation::Restore(it) => locate(&it.seed).map(drop),
-        Operation::Rejoin(it) => find(&it.node).map(drop),
-        Operation::MoveOrphans(it) => find(&it.node).map(drop),
+        Operation::Rejoin(it) => find(&it.node).and_then(|id| require_present(view, id)),
+        Operation::MoveOrphans(it) => locate_running(&it.node),
         Operation::CopyFunctions(it) => find_all(&it.nodes).and(find(&it.source)).map(drop),
         Operation::Wait(_) | Operation::CutAof(_) | Operation::Saved(_) => Ok(()),
+    }
+}
+
+fn require_present(view: &ClusterView, id: NodeId) -> Result<(), String> {
+    match view.member(id) {
+        Some(node) if is_absent(view, node) => Err(format!("{node} is absent.")),
+        _ => Ok(()),
     }
 }
 
@@ -138,15 +150,23 @@ fn decide_promotion(
     replaces: Option<NodeId>,
     view: &ClusterView,
 ) -> Result<(), String> {
-    accept(promote::decide(view, id, &call.to_request(replaces)).and_then(|plan| {
-        promote::require_votes(view, id, plan.terms.method)?;
-        Ok(plan)
-    }))
+    accept(
+        view,
+        promote::decide(view, id, &call.to_request(replaces)).and_then(|plan| {
+            promote::require_votes(view, id, plan.terms.method)?;
+            Ok(plan)
+        }),
+    )
 }
 
-/// A wait is no refusal: the cluster of a scenario may be in the middle of a change.
-fn accept<T>(decision: Decision<T>) -> Result<(), String> {
+/// The cluster of a scenario may be in the middle of a change. So a wait is a refusal only if it is for an absent node, which does not
+/// return by itself.
+fn accept<T>(view: &ClusterView, decision: Decision<T>) -> Result<(), String> {
+    let is_about_absent_node = |text: &str| {
+        view.members.iter().any(|node| is_absent(view, node) && text.starts_with(&format!("{node} ")))
+    };
     match decision {
+        Err(Stop::Wait(text)) if is_about_absent_node(&text) => Err(text),
         Ok(plan) if !plan.risks.is_empty() => Err(plan.risks.join(" ")),
         Err(Stop::Refuse(text)) => Err(text),
         _ => Ok(()),

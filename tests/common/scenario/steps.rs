@@ -9,7 +9,6 @@ use redis_cluster_exporter::checks::CheckResult;
 use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
 use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::model::finding::{Finding, Placeholder};
-use redis_cluster_exporter::operations::arguments::Operation;
 use redis_cluster_exporter::poll_result::PollResult;
 
 use super::first_operation::find_refusal;
@@ -65,9 +64,6 @@ fn assert_finding_has_steps(
         Causes::new(&result.check_results, view).find_replacement(check_result, finding).is_some();
     let marked = advice::find_marked_steps(check_result, finding, view);
     let mut faults = Vec::from_iter(find_refusal(&marked, view).filter(|_| !is_replaced));
-    // The last resort that replaces a node follows the promotion of its successor.
-    let promotes =
-        marked.iter().flat_map(|step| &step.calls).any(|it| matches!(it.operation, Operation::Promote(_)));
     faults.extend(list_broken_rules(&marked, view));
     faults.extend(find_early_change_of_slots(&marked, finding, view));
     let mut steps = Vec::from_iter(marked.into_iter().map(|marked| marked.step));
@@ -80,13 +76,7 @@ fn assert_finding_has_steps(
     if let Some(last_resort) = advice::find_last_resort(check_result, finding, view) {
         let left = find_placeholder(&remove_code(&last_resort.text), finding);
         faults.extend(left.map(|word| format!("{word} is not filled in: {}", last_resort.text)));
-        let follows_steps = promotes
-            && last_resort
-                .steps
-                .iter()
-                .flat_map(|step| &step.calls)
-                .any(|it| matches!(it.operation, Operation::Forget(_)));
-        faults.extend(find_refusal(&last_resort.steps, view).filter(|_| !is_replaced && !follows_steps));
+        faults.extend(find_refusal(&last_resort.steps, view).filter(|_| !is_replaced));
         faults.extend(list_broken_rules(&last_resort.steps, view));
         steps.extend(last_resort.steps.into_iter().map(|marked| marked.step));
     }

@@ -8,6 +8,7 @@ mod lost_volume;
 mod lost_writes;
 mod moved_replicas;
 mod orphaned_keys;
+mod own_writes;
 mod persistence;
 mod rescues;
 mod rollbacks;

@@ -4,6 +4,7 @@ mod already_so;
 mod calculated_settings;
 mod command_lines;
 mod first_steps;
+mod followed_lists;
 mod incident_reports;
 mod missing_nodes;
 mod pods;

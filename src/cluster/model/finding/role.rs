@@ -57,6 +57,10 @@ pub const LOST_KEYS: &str = "LOST_KEYS";
 /// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
 pub const MISSED_DELETION: &str = "MISSED_DELETION";
 
+/// The role of former primaries that are down, and whose slots may be in several shards now. Such a node deletes the keys of the slots
+/// of which it learns first, and then copies the owner of the others. So no hold protects it.
+pub const MISSED_SLOT_MOVE: &str = "MISSED_SLOT_MOVE";
+
 /// The role of the node that a finding is about, by default the first of its subject.
 pub const NODE: &str = "NODE";
 

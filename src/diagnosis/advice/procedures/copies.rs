@@ -30,7 +30,11 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
 
     let (hiding, running): (Vec<_>, Vec<_>) =
         running.into_iter().partition(|node| may_hide_keys(node, call.view));
+    let mut unheld = away.clone();
+    unheld.retain(|node| call.has_role(node, role::MISSED_SLOT_MOVE) && !call.view.is_stopped(node));
+
     Finding::default()
+        .with_nodes("UNHELD", unheld)
         .with_nodes(role::RUNNING, running)
         .with_nodes("HIDING", hiding)
         .with_nodes("AWAY", away)

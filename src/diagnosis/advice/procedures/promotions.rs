@@ -1,12 +1,17 @@
 //! The roles in the procedures that give slots another primary.
 
+use std::collections::BTreeSet;
+
 use super::Call;
+use crate::operations::topology::assign::{list_replicas_with_keys, list_stray_replicas};
 use crate::operations::topology::promote::Request;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::Presence::{Connected, CutOff};
-use rce_cluster::shard::{Liveness, Votes, failover_candidates, find_liveness, find_root, rank_replicas};
+use rce_cluster::shard::{
+    Liveness, Votes, failover_candidates, find_liveness, find_root, find_winner, rank_replicas,
+};
 
 /// What the steps for a dead host state, and those that leave out the election.
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
@@ -17,6 +22,7 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
     let view = call.view;
     let mut primaries = Vec::new();
     let mut options = Vec::new();
+    let named = BTreeSet::from_iter(call.nodes(0).into_iter().map(|node| node.id));
     for replica in replicas {
         let owner = find_root(view, replica).filter(|root| root.owns_slots());
         let primary = call.nodes(1).first().copied().or(owner).or_else(|| view.primary_of(replica));
@@ -24,7 +30,9 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
         let mut request =
             Request { min_keys: replica.count_shard_keys().filter(|keys| *keys == 0), ..stated };
         if stated.is_gone {
-            request.skips_election = !can_elect(view, replica) || call.has_role(replica, role::UNELECTABLE);
+            // A primary that is given up may still run now, but it does not vote afterwards.
+            let votes = Votes::for_replica(view, replica).without(|id| named.contains(&id));
+            request.skips_election = !votes.has_quorum() || call.has_role(replica, role::UNELECTABLE);
         } else if let Some(primary) = primary
             && primary.owns_slots()
         {
@@ -148,7 +156,14 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     let mut uncertain = Vec::new();
     // The node tables of some nodes may not show a promotion yet.
     for gone in call.nodes(0).into_iter().filter(|gone| gone.owns_slots()) {
-        let best = find_best_replica(gone, view);
+        // The loser of a split brain has no slots to give up: the other nodes list the winner as their owner.
+        if find_winner(view, gone).is_some_and(|winner| gone.slots.difference(&winner.slots).is_empty()) {
+            abandoned.push(gone);
+            continue;
+        }
+
+        let best = find_best_replica(gone, view)
+            .or_else(|| rank_replicas(view, list_replicas_with_keys(view, gone)).first().copied());
         let chosen_before = chosen.len();
 
         if !call.progress.returned.contains(&gone.id) {
@@ -175,15 +190,34 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
         }
     }
 
+    let keeping = list_cut_off_keepers(call, &[&lost[..], &uncertain].concat());
     let list_slots = |owners: &[&Member]| owners.iter().map(|gone| gone.slots.to_argument()).collect();
     name_promotions(call, &chosen, GONE)
         .with_nodes(role::ABANDONED, abandoned)
         .with_nodes("AWAY", chosen)
         .with_nodes("HEIR", heir)
+        .with_nodes(role::KEEPER, keeping)
         .with_words("SLOTS", list_slots(&lost))
         .with_nodes(role::GONE, lost)
         .with_words("OWNED", list_slots(&uncertain))
         .with_nodes("UNCERTAIN", uncertain)
+}
+
+/// The nodes for which `repair assign` refuses the slots of these owners, because they are cut off and may have the keys. They have
+/// missed a failover, so they still claim the slots, or follow a former primary.
+fn list_cut_off_keepers<'a>(call: &Call<'a>, owners: &[&Member]) -> Vec<&'a Member> {
+    if owners.is_empty() {
+        return Vec::new();
+    }
+
+    let view = call.view;
+    let given_up = call.nodes(0);
+    let rivals = view.owners().filter(|it| owners.iter().any(|owner| !owner.slots.is_disjoint(&it.slots)));
+
+    let mut keepers = list_stray_replicas(view);
+    keepers.extend(rivals);
+    keepers.retain(|node| view.find_presence(node) == CutOff && given_up.iter().all(|it| it.id != node.id));
+    keepers
 }
 
 /// Whether a replica is silent on the host or in the zone that the person gives up.

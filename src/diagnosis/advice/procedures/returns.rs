@@ -1,4 +1,4 @@
-//! The roles in the procedures that bring missing nodes back, or replace them.
+//! The roles in the procedures that bring missing nodes back.
 
 use std::collections::BTreeSet;
 
@@ -63,14 +63,11 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
     joining.retain(|node| node.has_its_address());
 
-    // The files of a stopped node have all its keys. They are copied if it may have missed a deletion, which passes a hold.
-    let is_copied = |node: &Member| {
-        (call.has_role(node, role::MISSED_DELETION) || call.has_role(node, role::SAVED_IN_DOUBT))
-            && call.view.is_stopped(node)
-    };
     let mut unsaved = joining.clone();
     unsaved.retain(|node| {
-        call.has_role(node, role::UNSAVED) && !call.progress.saved.contains(&node.id) && !is_copied(node)
+        call.has_role(node, role::UNSAVED)
+            && !call.progress.saved.contains(&node.id)
+            && needs_hold(call, node)
     });
 
     let (rescued, holding) = pair_with_primaries(call, unsaved);
@@ -79,6 +76,19 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         .with_nodes(role::HOLDING, holding)
         .with_nodes(role::JOINING, joining)
         .with_nodes(role::RENEWED, renewed)
+}
+
+/// Whether a hold adds something to the copy that is made of a node before it returns. The files of a stopped node have all its keys.
+/// Its hold only gives a file that is easier to restore, which is not worth two steps if keys may be missing in it, or if nothing shows
+/// that the node has keys of its own.
+fn needs_hold(call: &Call<'_>, node: &Member) -> bool {
+    if call.has_role(node, role::MISSED_SLOT_MOVE) {
+        return false;
+    }
+    if !call.view.is_stopped(node) {
+        return true;
+    }
+    !call.has_role(node, role::MISSED_DELETION) && !call.has_role(node, role::SAVED_IN_DOUBT)
 }
 
 /// The arguments are the nodes without slots of their own, the silent owners, the losers of split brains, and the checks whose
@@ -163,26 +173,4 @@ fn pair_with_primaries<'a>(call: &Call<'a>, nodes: Vec<&'a Member>) -> (Vec<&'a 
         pairs.extend(call.find_running_primaries(node).into_iter().map(|primary| (node, primary)));
     }
     pairs.into_iter().unzip()
-}
-
-/// The shard of each node gets one new replica. If its shard is not known, the primary with the fewest replicas gets it.
-pub(super) fn replace(call: &Call<'_>) -> Finding {
-    let view = call.view;
-    let gone = call.nodes(0);
-    let mut primaries = Vec::new();
-    for &node in &gone {
-        let running = call.find_running_primaries(node).into_iter();
-        primaries
-            .extend(running.min_by_key(|it| view.followers(it.id).filter(|replica| replica.is_up()).count()));
-    }
-
-    let mut holding = Vec::new();
-    if !gone.is_empty() {
-        holding.extend(call.progress.holding.iter().filter_map(|id| view.member(*id)));
-    }
-
-    call.name_nodes(role::GONE).with_nodes(role::HOLDING, holding).with_nodes(
-        role::PRIMARY,
-        primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id),
-    )
 }

@@ -14,6 +14,7 @@ use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failur
 use crate::checks::prelude::*;
 use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, may_have_missed_deletion,
+    may_have_missed_slot_move,
 };
 use rce_cluster::model::finding::Placeholder;
 use rce_cluster::model::persistence::Persistence;
@@ -126,7 +127,9 @@ fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, Strin
     if judge_last_copy(context, node) == LastCopy::Unknown {
         roles.push(role::SAVED_IN_DOUBT);
     }
-    if may_have_missed_deletion(context, node) {
+    if may_have_missed_slot_move(context, node) {
+        roles.extend([role::MISSED_SLOT_MOVE, role::MISSED_DELETION]);
+    } else if may_have_missed_deletion(context, node) {
         roles.push(role::MISSED_DELETION);
     }
     (roles, stakes::describe_stakes(context, node))
@@ -279,10 +282,17 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     LastCopy::from(!has_aof || has_seen_evidence(context, node))
 }
 
+fn has_orphaned_keys(context: &Context<'_>, node: &Member) -> bool {
+    context.history.orphaned_keys.get(&node.id).is_some_and(|orphans| orphans.keys > 0)
+}
+
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
     match replicated_writes(context, primary.id) {
         Seen { value: false, .. } => LastCopy::Probable,
-        Seen { value: true, age } if was_seen_until_failure(context, primary, age) => LastCopy::No,
+        Seen { value: true, age } if was_seen_until_failure(context, primary, age) => {
+            // Newer servers delete orphaned keys when they start.
+            if has_orphaned_keys(context, primary) { LastCopy::Unknown } else { LastCopy::No }
+        }
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable
         }

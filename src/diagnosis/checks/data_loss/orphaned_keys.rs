@@ -6,7 +6,8 @@
 //! version. Keys that expire meanwhile distort a count, so several counts in a row must find some; without a previous poll,
 //! a single count is enough. Redis deletes the keys of slots that it gave away in the background, which takes less than the
 //! hold. A replica is checked only if it has more keys than its primary: see `kept_by_replica`. Keys in a slot that no node owns
-//! are found as soon as that slot is counted, without a count of all keys.
+//! are found as soon as that slot is counted, without a count of all keys. A primary that becomes a replica stays reported until it
+//! has copied its new primary.
 
 mod kept_by_replica;
 
@@ -40,15 +41,17 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut unconfirmed = None;
     let mut has_count = false;
     for (id, orphans) in &context.history.orphaned_keys {
-        let Some(member) = context.view.member(*id).filter(|member| member.is_primary()) else { continue };
-        has_count = true;
+        let Some(member) = context.view.member(*id) else { continue };
+        has_count |= member.is_primary();
 
         let is_reported = findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]);
         if is_reported || orphans.keys == 0 {
             continue;
         }
 
-        if orphans.confirmations >= confirmations {
+        // The count of its primary decides for a replica that has copied it.
+        let has_copied = context.view.primary_of(member).is_some_and(|it| it.is_followed_by(member));
+        if orphans.confirmations >= confirmations && !has_copied {
             findings.extend(build_finding(context, member, orphans));
         } else {
             unconfirmed = Some(&member.label);
@@ -115,7 +118,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     Some(with_absent_nodes(context, finding, &[node.member]).in_situation("no_node_owns_the_slots"))
 }
 
-/// The finding for keys of a primary in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
+/// The finding for keys that were counted on a primary, in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
 fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
     let keys = orphans.keys;
     let found_in = &orphans.slots;
@@ -135,6 +138,14 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_word("ORPHANS", keys)
         .with_evidence("slots_have_owner", true);
 
+    if !member.is_primary() {
+        return Some(finding.in_situation("node_has_become_a_replica"));
+    }
+
+    // Hidden keys can be in any slot of another node.
+    let slots = found_in.non_empty().unwrap_or_else(|| SlotSet::all().difference(&member.slots));
+    // The copy also has the keys of the node's own slots, so only the orphaned keys are offered for a restore.
+    let finding = finding.with_word("SLOTS", slots.to_argument()).with_nodes(role::NOT_RESTORED, [member]);
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));
     }

@@ -213,26 +213,35 @@ fn choose_heir(
     Err(Stop::Refuse(refusal))
 }
 
-/// Succeeds unless a replica has keys in a shard that has neither slots nor a primary that replies.
+/// The replicas that have keys in a shard with neither slots nor a primary that replies. No other node gets slots while there are some.
+pub(crate) fn list_stray_replicas(view: &ClusterView) -> Vec<&Member> {
+    let is_stray = |replica: &&Member| {
+        !replica.is_primary()
+            && replica.keys().is_some_and(|keys| keys > 0)
+            && !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots())
+    };
+    view.members.iter().filter(is_stray).collect()
+}
+
 fn require_no_stray_replica(view: &ClusterView) -> Result<(), Stop> {
-    for replica in view.members.iter().filter(|member| !member.is_primary()) {
-        let has_keys = replica.keys().is_some_and(|keys| keys > 0);
-        if has_keys && !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots()) {
-            return Err(Stop::Refuse(format!(
-                "The replica {replica} may have the keys of these slots. Run `repair promote {replica} --without-election` first."
-            )));
-        }
-    }
-    Ok(())
+    let Some(replica) = list_stray_replicas(view).first().copied() else { return Ok(()) };
+    Err(Stop::Refuse(format!(
+        "The replica {replica} may have the keys of these slots. Run `repair promote {replica} --without-election` first."
+    )))
+}
+
+/// The direct and indirect replicas that may have the keys of an owner. Its slots go to no other shard while there are some.
+pub(crate) fn list_replicas_with_keys<'a>(view: &'a ClusterView, owner: &Member) -> Vec<&'a Member> {
+    let may_have_keys =
+        |replica: &&Member| replica.keys().is_some_and(|keys| keys > 0) || replica.is_loading();
+    list_replicas(view, owner).filter(may_have_keys).collect()
 }
 
 fn require_abandoned(view: &ClusterView, owner: &Member, is_gone: bool) -> Result<(), Stop> {
     if !owner.owns_slots() {
         return Ok(());
     }
-    let may_have_keys =
-        |replica: &&Member| replica.keys().is_some_and(|keys| keys > 0) || replica.is_loading();
-    if let Some(replica) = list_replicas(view, owner).find(may_have_keys) {
+    if let Some(replica) = list_replicas_with_keys(view, owner).first() {
         return Err(Stop::Refuse(format!(
             "The replica {replica} has keys of {owner}. Run `repair promote {replica} --replaces {owner}` instead."
         )));

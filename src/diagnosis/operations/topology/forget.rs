@@ -78,6 +78,11 @@ fn is_separation(view: &ClusterView, forgotten: &[&Member], viewers: &[&Member])
         && (forgotten.len() >= SMALLEST_CLUSTER || !viewers.iter().any(|viewer| reaches_forgotten(viewer)))
 }
 
+/// The running replicas of a node. It cannot be forgotten until they have another primary.
+pub(crate) fn list_remaining_replicas<'a>(view: &'a ClusterView, node: &Member) -> Vec<&'a Member> {
+    view.followers(node.id).filter(|replica| replica.is_up()).collect()
+}
+
 /// Succeeds if a node is gone, and the cluster does not need its entry.
 fn require_unused(view: &ClusterView, node: &Member) -> Result<(), Stop> {
     if node.is_up() {
@@ -91,7 +96,7 @@ fn require_unused(view: &ClusterView, node: &Member) -> Result<(), Stop> {
     }
 
     require_gone(view, node, true, "")?;
-    match view.followers(node.id).find(|replica| replica.is_up()) {
+    match list_remaining_replicas(view, node).first() {
         // Just after a failover, the other replicas have not switched yet.
         Some(replica) => {
             Err(Stop::Wait(format!("{replica} is still a replica of {node}. Give it another primary first.")))

@@ -42,10 +42,14 @@ fn lost_keys_on_a_replica_are_reported_until_it_no_longer_has_them() {
     let move_orphans = "redis-cluster-exporter repair move-orphans 10.0.0.4:6379";
     assert_eq!(
         checked.shown_commands(CODE),
-        ["redis-cluster-exporter repair promote 10.0.0.4:6379", move_orphans]
+        [
+            "redis-cluster-exporter repair save 10.0.0.4:6379",
+            "redis-cluster-exporter repair promote 10.0.0.4:6379",
+            move_orphans
+        ]
     );
     let promoted = cluster.promote("r1");
-    assert_eq!(polls.poll(&promoted).shown_commands(CODE), [move_orphans]);
+    assert_eq!(polls.poll(&promoted).shown_commands(CODE)[1..], [move_orphans]);
     assert!(count(&mut polls, &with_keys(promoted, &["r1"], 200), 0, 1000).is_clear(CODE));
 }
 

@@ -76,7 +76,8 @@ fn keys_of_the_former_shard_are_not_moved_back_to_it() {
     polls.poll_with(&elected(SECOND_SHARD), count);
     let checked = polls.poll_with(&elected(SECOND_SHARD), count);
     assert_eq!(checked.finding("orphaned_keys").situation, "keys_of_a_former_shard");
-    assert!(!commands(&checked, "orphaned_keys").concat().contains("repair"));
+    checked.assert_steps("orphaned_keys", &["Save", "Copy", "Decide whether"]);
+    assert!(!commands(&checked, "orphaned_keys").concat().contains("move-orphans"));
 }
 
 #[test]

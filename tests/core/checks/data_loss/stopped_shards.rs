@@ -134,7 +134,8 @@ fn silent_replica_is_not_promoted_before_a_poll_shows_that_it_still_runs() {
 fn file_of_a_replica_is_a_decision_after_its_primary_has_loaded_a_file() {
     for (first, last) in [("r1", "m1"), ("m1", "r1")] {
         let checked = play(with_rdb_files(), &[Save(first), Save(last), Kill("r1"), Load]);
-        checked.assert_steps("node_failed", &["Let", "Start", "Let `10.0.0.4:6379` rejoin", "Decide"]);
+        checked
+            .assert_steps("node_failed", &["Let", "Copy", "Start", "Let `10.0.0.4:6379` rejoin", "Decide"]);
     }
 }
 

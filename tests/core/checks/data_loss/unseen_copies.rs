@@ -11,7 +11,7 @@ const UNCOVERED: &str = "slots_uncovered";
 
 /// The beginnings of the steps that let a stopped node rejoin: without a rescue, with one, and with a copy of its files.
 const REJOINING: [&str; 1] = ["Start"];
-const RESCUING: [&str; 4] = ["Let", "Start", "Let", "Decide whether to restore"];
+const RESCUING: [&str; 5] = ["Let", "Copy the data directory", "Start", "Let", "Decide whether to restore"];
 const COPYING: [&str; 3] = ["Copy the data directory", "Start", "Decide whether to restore"];
 
 /// A healthy cluster whose nodes save like this: `aof`, `rdb` or `nothing`.
@@ -75,6 +75,7 @@ fn stopped_replica_comes_back_first_if_only_replicas_write_files() {
         "Start `10.0.0.4:6379`",
         "Promote",
         "Let `10.0.0.4:6379` hold back",
+        "Copy the data directory of `10.0.0.1:6379`",
         "Start `10.0.0.1:6379`",
         "Let `10.0.0.1:6379` rejoin",
         "Set `cluster-require-full-coverage` to `yes`",

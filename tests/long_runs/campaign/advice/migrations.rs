@@ -128,6 +128,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("orphaned_keys keys_from_a_file", load_keys_of_another_primary),
     Scenario("migration_stalled keys_from_a_file", load_keys_of_another_primary),
     Scenario("orphaned_keys replica_keeps_lost_keys", take_slot_by_force),
+    Scenario("orphaned_keys node_has_become_a_replica", demote_node_with_orphans),
+    Scenario("orphaned_keys keys_of_a_former_shard", elect_replica_before_its_first_sync),
     Scenario("commands_refused import_hides_the_owner", fail_source),
     Scenario("slot_maps_disagree import_hides_the_owner", fail_source),
 ];
@@ -214,6 +216,48 @@ fn take_slot_by_force(name: &'static str) -> Outcome {
     assert_eq!(stage.send(&stage.replica, "KEYS {06S}kept"), "{06S}kept");
     stage.decide_to_restore();
     assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
+    stage.finish()
+}
+
+/// The first primary keeps a key of a slot that has got another owner. It then hands its shard over, and gets no link.
+fn demote_node_with_orphans(name: &'static str) -> Outcome {
+    play_on(&[REDIS_7_0])?;
+    let mut stage = Stage::new(name, in_memory());
+    let owner = stage.node(1);
+    stage.change(&stage.primary, "SET {06S}kept value");
+    stage.unassign_slot("0");
+    stage.change(&owner, "CLUSTER ADDSLOTS 0");
+    stage.await_reply(&stage.primary, "GET {06S}kept", "MOVED");
+    stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
+    stage.wait_for("orphaned keys", || stage.has_summary("it neither owns nor imports"));
+
+    stage.change(&stage.primary, "CONFIG SET masterauth wrong");
+    stage.change(&stage.replica, "CLUSTER FAILOVER");
+    stage.follow_all();
+
+    stage.cluster.cli(&stage.primary, &["CONFIG", "SET", "masterauth", ""]);
+    stage.continue_with("orphaned_keys another_node_owns_the_slots");
+    stage.decide_to_restore();
+    assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
+    stage.finish()
+}
+
+/// The replica of the second shard moves to the first one, and takes it over before it has copied it.
+fn elect_replica_before_its_first_sync(name: &'static str) -> Outcome {
+    play_on(&[REDIS_7_0])?;
+    let mut stage = Stage::new(name, in_memory());
+    let moved = stage.cluster.replica(1).to_owned();
+    stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
+    stage.exporter.fresh();
+
+    stage.change(&moved, "CONFIG SET masterauth wrong");
+    stage.change(&moved, &format!("CLUSTER REPLICATE {}", stage.id(&stage.primary)));
+    stage.exporter.fresh();
+    stage.change(&moved, "CLUSTER FAILOVER TAKEOVER");
+    stage.cluster.cli(&moved, &["CONFIG", "SET", "masterauth", ""]);
+
+    // The steps only save the keys. The first shard has lost its own keys, and the second one its replica.
+    stage.remaining_checks = &["orphaned_keys", "data_lost", "replicas_missing"];
     stage.finish()
 }
 

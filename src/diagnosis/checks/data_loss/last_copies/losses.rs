@@ -69,6 +69,24 @@ pub(super) fn may_have_missed_deletion(context: &Context<'_>, node: &Member) -> 
             && others.any(|owner| owner.count_calls(&["cluster|bumpepoch"]) > 0))
 }
 
+/// Whether slots may have left the shard of a former primary since it went down. Where the polls do not show that, any migration that
+/// its successor has counted may have been since.
+pub(super) fn may_have_missed_slot_move(context: &Context<'_>, node: &Member) -> bool {
+    if node.is_up() || !node.is_primary() || node.owns_slots() {
+        return false;
+    }
+    if has_missed_loss_of_slots(context, node) {
+        return true;
+    }
+
+    match absence(context, node.id) {
+        Seen { value, .. } if value.is_observed => value.has_missed_migration,
+        Seen { .. } | NeverSeen => {
+            find_receiver(context, node).is_some_and(|it| it.count_calls(&MIGRATING_COMMANDS) > 0)
+        }
+    }
+}
+
 /// Whether a replica that is cut off still lists slots for its primary that are gone, although that primary has migrated nothing.
 fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
     let Some(primary) = context.view.primary_of(replica).filter(|primary| primary.is_up()) else {

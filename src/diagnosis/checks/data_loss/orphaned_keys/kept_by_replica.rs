@@ -51,5 +51,7 @@ fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u6
         .with_evidence("found_in", slots.clone())
         .with_evidence("slots_have_owner", true)
         .with_word("ORPHANS", keys)
+        .with_word("SLOTS", slots.to_argument())
+        .with_nodes(role::NOT_RESTORED, [member])
         .in_situation(situation)
 }

@@ -7,7 +7,7 @@ use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::node_states::with_absent_nodes_of_its_shards;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_owner_that_lacks;
-use rce_cluster::shard::{Presence, failover_candidates, rank_replicas};
+use rce_cluster::shard::{Presence, failover_candidates, list_absent_nodes, rank_replicas};
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
@@ -50,7 +50,10 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
         .with_nodes(role::OWNER, former.iter().map(|(owner, _)| *owner))
         .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_argument()).collect());
     if let Some(replica) = replica {
+        // A node that is cut off may have missed a failover. Only its return shows whether the shard lacks a primary.
+        let cut_off = list_absent_nodes(context.view, &[replica]).into_iter().filter(|node| node.is_up());
         return finding
+            .with_nodes(role::CUTOFF, cut_off)
             .with_nodes(role::REPLICA, [replica])
             .guarding_last_copy()
             .in_situation("replica_of_a_replica_has_the_keys");
@@ -75,9 +78,9 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
         .in_situation("no_node_has_keys")
 }
 
-/// The replying primary with the fewest slots. A primary without slots is the last choice.
+/// The connected primary with the fewest slots. A primary without slots is the last choice.
 fn find_smallest_primary(view: &ClusterView) -> Option<&Member> {
-    let primaries = view.primaries().filter(|member| member.is_up());
+    let primaries = view.primaries().filter(|member| view.find_presence(member) == Presence::Connected);
     primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()))
 }
 

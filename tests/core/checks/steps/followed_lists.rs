@@ -1,0 +1,90 @@
+//! Follows the steps and the last resort of each finding in a model of one shard. Each call of `repair` is decided in the state that
+//! the earlier steps have left, and none may be refused.
+
+mod shard;
+
+use proptest::prelude::*;
+use redis_cluster_exporter::advice::{Causes, MarkedStep, find_last_resort, find_marked_steps};
+use redis_cluster_exporter::operations::arguments::Operation;
+
+use crate::common::scenario::first_operation::decide;
+use shard::{EVENTS, Shard, State};
+
+/// The states of the nodes in the shard, and those of a primary in another shard.
+const STATES: [State; 5] = [State::Works, State::Stopped, State::Silent, State::CutOff, State::JustReturned];
+const OTHER_STATES: [State; 4] = [State::Works, State::Works, State::Stopped, State::Silent];
+
+/// Returns the first refusal in a list.
+fn follow(steps: &[MarkedStep], mut shard: Shard) -> Option<String> {
+    // The shard if the hosts are dead that a step asks about.
+    let mut if_dead = shard.clone();
+    for step in steps {
+        let is_choice = step.step.commands.iter().all(|command| command.line.is_empty());
+        if step.action.is_none() && step.calls.is_empty() && is_choice {
+            // The step leads to another list.
+            return None;
+        }
+
+        for call in step.calls.iter().flat_map(|call| call.split().unwrap()) {
+            let operation = &call.operation;
+            if matches!(operation, Operation::Restore(_) | Operation::Set(_) | Operation::Meet(_)) {
+                continue;
+            }
+
+            let state =
+                if is_choice && matches!(operation, Operation::Promote(_)) { &if_dead } else { &shard };
+            if let Err(reason) = decide(operation, &state.poll(false).view) {
+                return Some(format!("{}: {reason}", step.step.text));
+            }
+            if !is_choice {
+                shard.run(operation);
+                if_dead.run(operation);
+            }
+        }
+
+        shard.act(step);
+        if step.name_action() != Some("resume") {
+            if_dead.act(step);
+        }
+    }
+    None
+}
+
+fn list_refusals(shard: &Shard, has_history: bool) -> Vec<String> {
+    let result = shard.poll(has_history);
+    let causes = Causes::new(&result.check_results, &result.view);
+
+    let mut refusals = Vec::new();
+    for check_result in &result.check_results {
+        for finding in check_result.state.findings() {
+            if causes.find_replacement(check_result, finding).is_some() {
+                continue;
+            }
+
+            let name = format!("{} {}", check_result.check.code, finding.situation);
+            let steps = find_marked_steps(check_result, finding, &result.view);
+            refusals.extend(follow(&steps, shard.clone()).map(|text| format!("{name}: {text}")));
+
+            let Some(last_resort) = find_last_resort(check_result, finding, &result.view) else { continue };
+            let refusal = follow(&last_resort.steps, shard.clone());
+            refusals.extend(refusal.map(|text| format!("last resort of {name}: {text}")));
+        }
+    }
+    refusals
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(150))]
+
+    #[test]
+    fn no_call_is_refused_in_the_state_that_the_earlier_steps_leave(
+        event in prop::sample::select(&EVENTS[..]),
+        [primary, first, second] in prop::array::uniform3(prop::sample::select(&STATES[..])),
+        other in prop::sample::select(&OTHER_STATES[..]),
+        has_history in any::<bool>(),
+    ) {
+        let shard = Shard::new(event, [primary, first, second, other]);
+
+        prop_assert_eq!(list_refusals(&shard, has_history), [""; 0]);
+    }
+}
