@@ -133,12 +133,13 @@ fn checks_and_runbooks_name_the_same_situations() {
 
 #[test]
 fn every_procedure_has_a_scenario_on_real_servers() {
-    // `make test-chart` follows the first two, and `tests/long_runs/campaign/advice/` the next two. The last has no command and no
+    // `make test-chart` follows the first two, and `tests/long_runs/campaign/advice/` the next three. The last has no command and no
     // action: it refers to the steps of another finding.
-    const TESTED_ELSEWHERE: [&str; 5] = [
+    const TESTED_ELSEWHERE: [&str; 6] = [
         "find-missing-pods",
         "attach-a-new-pod",
         "hand-over",
+        "move-orphaned-keys",
         "take-the-keys-back-from-a-replica",
         "wait-before-a-rebalance",
     ];

@@ -8,12 +8,19 @@ use super::step::{LastResort, MarkedStep, ShellCommand, Step};
 use super::step_list::StepList;
 use super::templates::{self, Section};
 use crate::checks::{Check, CheckResult, NODE_FAILED, find_check};
+use crate::operations::arguments::{Operation, Repair};
+use crate::operations::nodes::find_node;
+use crate::operations::topology::resync::require_source;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Placeholder, role, situation};
 use rce_cluster::model::shell_quote::quote_for_shell;
 
 /// When to replace the missing nodes of a list whose runbook has no last resort.
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";
+
+/// Stands in place of a resync that must wait.
+const RESYNC_LATER: &str = "Read the alerts again when the other findings are repaired. The replica needs a full sync. Its primary must \
+                            first serve clients, and must not hold back full syncs.";
 
 /// Stands in place of the first dangerous step, and of all after it, if the finding is from pasted text.
 const CHECK_LIVE: &str = "Check the running cluster to get the next steps";
@@ -59,11 +66,27 @@ pub(super) fn build_steps(
     list.offer_restore();
 
     let mut steps = list.steps;
+    postpone_refused_resync(&mut steps, view);
     if view.is_pasted && (steps.is_empty() || list.first_dangerous.is_some()) {
         steps.retain(|step| list.first_dangerous.is_none_or(|first| step.operation < first));
         steps.push(build_live_check_step(finding, view));
     }
     steps
+}
+
+/// Ends a list before a `repair resync` that would be refused, because the primary cannot give a full sync now.
+fn postpone_refused_resync(steps: &mut Vec<MarkedStep>, view: &ClusterView) {
+    let is_refused = |call: &Repair| {
+        let Operation::Resync(resync) = &call.operation else { return false };
+        let Ok(node) = find_node(view, &resync.node) else { return false };
+        view.primary_of(node).is_some_and(|primary| require_source(view, node, primary).is_err())
+    };
+    let Some(position) = steps.iter().position(|step| step.calls.iter().any(is_refused)) else { return };
+
+    let wait = Step { text: RESYNC_LATER.to_owned(), commands: Vec::new() };
+    let operation = steps[position].operation;
+    steps.truncate(position);
+    steps.push(MarkedStep::new(wait, operation));
 }
 
 /// The last resort of the runbook. If it has none, each list that brings back a missing node has the one that replaces it.

@@ -26,13 +26,7 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
         return Err(Stop::Done(format!("{node} is in sync with {primary}, and acknowledges its writes.")));
     }
 
-    require_connected(view, primary)?;
-    if !primary.owns_slots() || !is_serving(primary) {
-        return Err(Stop::Refuse(format!("{primary} serves no slots now, so its replica keeps its keys.")));
-    }
-    if primary.has_hold() {
-        return Err(Stop::Refuse(format!("{primary} holds back full syncs, so {node} would stay empty.")));
-    }
+    require_source(view, node, primary)?;
 
     let own = node.keys().unwrap_or(0);
     let left = primary.keys().unwrap_or(0);
@@ -48,6 +42,18 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
         plan.risks.push(format!("{node} has {}, and {primary} has only {left}.", format_keys(own)));
     }
     Ok(plan)
+}
+
+/// Succeeds if a primary can give its replica a full sync now.
+pub(crate) fn require_source(view: &ClusterView, node: &Member, primary: &Member) -> Result<(), Stop> {
+    require_connected(view, primary)?;
+    if !primary.owns_slots() || !is_serving(primary) {
+        return Err(Stop::Refuse(format!("{primary} serves no slots now, so its replica keeps its keys.")));
+    }
+    if primary.has_hold() {
+        return Err(Stop::Refuse(format!("{primary} holds back full syncs, so {node} would stay empty.")));
+    }
+    Ok(())
 }
 
 /// The result of a resync, when the link of the replica is up again.

@@ -106,3 +106,14 @@ fn flush_between_the_replies_of_one_poll_is_no_finding() {
     assert!(checked.findings(LAG).is_empty());
     assert!(checked.findings("failover_not_ready").is_empty());
 }
+
+#[test]
+fn resync_waits_while_the_primary_cannot_give_a_full_sync() {
+    let emptied = with_emptied(healthy(), "r1");
+    let held = emptied.clone().setting("m1", "repl-diskless-sync-delay", "861000005");
+    let down = emptied.cluster_info("m1", "cluster_state", "fail");
+
+    for cluster in [held, down] {
+        analyze(&cluster).assert_steps(LAG, &["Read the alerts again"]);
+    }
+}

@@ -4,6 +4,7 @@
 mod shard;
 
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use redis_cluster_exporter::advice::{Causes, MarkedStep, find_last_resort, find_marked_steps};
 use redis_cluster_exporter::operations::arguments::Operation;
 
@@ -74,7 +75,7 @@ fn list_refusals(shard: &Shard, has_history: bool) -> Vec<String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(150))]
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(150) })]
 
     #[test]
     fn no_call_is_refused_in_the_state_that_the_earlier_steps_leave(

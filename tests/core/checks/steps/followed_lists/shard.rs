@@ -9,6 +9,7 @@ use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::operations::arguments::Operation;
 use redis_cluster_exporter::poll_result::PollResult;
 
+use crate::checks::polls::on_all;
 use crate::checks::timeline::{restarted, with_keys};
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link, Server};
@@ -67,7 +68,7 @@ pub(super) struct Shard {
 }
 
 fn healthy() -> Cluster {
-    with_keys(Cluster::healthy(3, 2), &NODES, 1000)
+    on_all(Cluster::healthy(3, 2), |cluster, name| with_keys(cluster, &[name], 1000))
 }
 
 /// The name in the model for an address, or for the beginning of an id.
