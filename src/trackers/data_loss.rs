@@ -4,6 +4,7 @@
 
 mod absences;
 mod client_writes;
+mod copy_times;
 mod flushes;
 mod kept_keys;
 mod key_counts;
@@ -17,6 +18,7 @@ mod rollbacks;
 pub use absences::{Absence, MIGRATING_COMMANDS};
 pub(super) use absences::{AbsenceTracker, LossFacts};
 pub(crate) use client_writes::ClientWrites;
+pub use copy_times::{CopyTimes, FileTime};
 pub(super) use flushes::FlushTracker;
 pub use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;
@@ -28,7 +30,7 @@ pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};
 pub(super) use lost_keys::moved_slots::MoveTracker;
 pub(super) use lost_keys::{DataLossTracker, update_key_histories};
 pub use lost_writes::LostWrites;
-pub(super) use lost_writes::WriteHistory;
+pub(super) use lost_writes::{ReplicatedMark, WriteHistory};
 pub use orphaned_keys::OrphanedKeys;
 pub(super) use orphaned_keys::update_orphaned_keys;
 pub(super) use rollbacks::RollbackTracker;

@@ -9,6 +9,7 @@
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
 //! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
+//! - How old its RDB file and the keys of a replica are: the steps for a stopped primary compare them.
 //! - The settings that steps change for a while: a later step sets them back, and `config_drift` reports those that stay.
 //! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
@@ -27,7 +28,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::data_loss::{
-    ClientWrites, LastWrites, LostWrites, Replicated, RollbackTracker, WriteHistory, update_last_writes,
+    ClientWrites, CopyTimes, LastWrites, LostWrites, Replicated, ReplicatedMark, RollbackTracker,
+    WriteHistory, update_last_writes,
 };
 use super::replication::{LinkHistory, SyncHistory, SyncProgress, UnstableLink};
 use super::settings::{EMERGENCY_VALUES, Outages};
@@ -41,7 +43,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::shard::find_missing_keys;
+use rce_cluster::shard::{find_missing_keys, find_root};
 use save_times::StoredSaveTimes;
 use work::LastWork;
 pub use work::Work;
@@ -72,8 +74,12 @@ struct NodeState {
     last_writes: Option<LastWrites>,
     #[serde(default)]
     work: LastWork,
+    #[serde(default)]
+    copy_times: CopyTimes,
     #[serde(skip)]
     writes: WriteHistory,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    replicated_mark: Option<ReplicatedMark>,
     #[serde(skip)]
     rollbacks: RollbackTracker,
     #[serde(skip)]
@@ -136,6 +142,8 @@ pub struct NodeStates {
     pub directions_followed_at: BTreeMap<NodeId, MonotonicTime>,
     /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
     pub replicated: BTreeMap<NodeId, Replicated>,
+    /// The times of the copies of the nodes that do not reply, and of their replicas.
+    pub copy_times: BTreeMap<NodeId, CopyTimes>,
     /// What a node was doing at its last reply before its latest silence.
     pub work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
     /// The last loss of writes of each present or former primary.
@@ -191,6 +199,7 @@ impl NodeStateTracker {
             update_last_writes(&mut node.last_writes, member, view, writes);
             node.work.update(view, member, facts);
             node.update_lost_writes(view, member);
+            node.copy_times.update(view, member);
             node.update_replication(view, member);
             node.sync_progress = node.sync.update(view, member, facts.previous.view.as_deref());
             node.has_old_address = update_own_address(&mut node.own_address, member);
@@ -254,6 +263,9 @@ impl NodeStateTracker {
             {
                 states.replicated.insert(*id, replicated);
             }
+            if view.member(*id).is_some_and(|member| is_in_broken_shard(view, member)) {
+                states.copy_times.insert(*id, node.copy_times);
+            }
             states.work_before_silence.extend(node.work.before_silence.clone().map(|work| (*id, work)));
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
 
@@ -283,11 +295,16 @@ impl NodeStateTracker {
     }
 }
 
+/// Whether a node, or the primary whose keys it copies, does not reply.
+fn is_in_broken_shard(view: &ClusterView, member: &Member) -> bool {
+    !member.is_up() || find_root(view, member).is_some_and(|primary| !primary.is_up())
+}
+
 impl NodeState {
     fn update_lost_writes(&mut self, view: &ClusterView, member: &Member) {
         // A rollback is measured with the writes of the old process, which the second call forgets.
         let rolled_back = self.rollbacks.update(view, member, &self.writes);
-        let discarded = self.writes.update(view, member);
+        let discarded = self.writes.update(view, member, &mut self.replicated_mark);
         self.lost_writes = rolled_back.or(discarded).or(self.lost_writes);
     }
 

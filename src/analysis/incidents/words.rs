@@ -22,7 +22,8 @@ impl Incident {
     pub fn describe_time(&self, clock: WallClock) -> String {
         let Some(until) = self.ended_at else {
             let (date, time) = clock.to_wall_time(self.started_at).to_date_and_time();
-            return format!("since {date}, {time} UTC");
+            let or_earlier = if self.is_start_known { "" } else { " or earlier" };
+            return format!("since {date}, {time} UTC{or_earlier}");
         };
         let period = Period { from: self.started_at, until };
         let at_least = if self.is_start_known && self.is_end_known { "" } else { "at least " };

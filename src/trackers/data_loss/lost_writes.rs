@@ -42,6 +42,9 @@ pub struct LostWrites {
     /// Whether the node was allowed to evict the keys, although it did not need to.
     #[serde(default)]
     pub may_be_cache: bool,
+    /// Whether no poll is known before the first of them. `after` is then only the first poll that showed the node as a primary.
+    #[serde(default)]
+    pub may_be_older: bool,
 }
 
 /// The successful calls of a node.
@@ -57,6 +60,15 @@ struct Mark {
     at: MonotonicTime,
     offset: u64,
     calls: Calls,
+}
+
+/// The latest poll of a primary whose offset a replica has reached. State files have it in place of all marks, so that the start of a
+/// loss is known after a restart of the exporter.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ReplicatedMark {
+    replid: String,
+    offset: u64,
+    at: MonotonicTime,
 }
 
 /// The writes of a node in its last time as a primary.
@@ -77,12 +89,18 @@ pub(crate) struct WriteHistory {
 
 impl WriteHistory {
     /// Adds a poll, and returns a loss in the poll that proves it.
-    pub(crate) fn update(&mut self, view: &ClusterView, member: &Member) -> Option<LostWrites> {
+    pub(crate) fn update(
+        &mut self,
+        view: &ClusterView,
+        member: &Member,
+        replicated: &mut Option<ReplicatedMark>,
+    ) -> Option<LostWrites> {
         let (snapshot, own) = member.snapshot_with_info().zip(member.replication())?;
         if own.role == Role::Primary {
             // A replaced primary that was restarted is a primary for a moment, and serves nobody.
             if own.replid == self.replid || member.cluster_info().is_some_and(|info| info.state_ok) {
                 self.follow_primary(snapshot, own, view.polled_at);
+                self.follow_replicas(view, member, replicated);
             }
             return None;
         }
@@ -101,7 +119,8 @@ impl WriteHistory {
             return None;
         }
         let may_be_cache = snapshot.eviction() == Some(Eviction::AllKeys);
-        Some(LostWrites { may_be_cache, ..as_primary.find_loss(primary, view.polled_at)? })
+        let loss = as_primary.find_loss(primary, replicated.as_ref(), view.polled_at)?;
+        Some(LostWrites { may_be_cache, ..loss })
     }
 
     /// The lowest number of write commands that have followed an offset.
@@ -133,6 +152,17 @@ impl WriteHistory {
             self.remove_closest_mark(now);
         }
         self.marks.push(Mark { at: now, offset, calls: self.calls });
+    }
+
+    /// Moves `replicated` to the latest mark that a replica has reached.
+    fn follow_replicas(&self, view: &ClusterView, primary: &Member, replicated: &mut Option<ReplicatedMark>) {
+        let linked = view.followers(primary.id).filter(|replica| primary.is_replicated_by(replica));
+        let Some(reached) = linked.filter_map(|replica| replica.replication()?.offset).max() else { return };
+
+        if let Some(mark) = self.marks.iter().rfind(|mark| mark.offset <= reached) {
+            *replicated =
+                Some(ReplicatedMark { replid: self.replid.clone(), offset: mark.offset, at: mark.at });
+        }
     }
 
     /// Removes the mark that leaves the smallest gap for its age. The first and the last one stay.
@@ -173,7 +203,12 @@ impl WriteHistory {
         true
     }
 
-    fn find_loss(&self, primary: &Member, now: MonotonicTime) -> Option<LostWrites> {
+    fn find_loss(
+        &self,
+        primary: &Member,
+        replicated: Option<&ReplicatedMark>,
+        now: MonotonicTime,
+    ) -> Option<LostWrites> {
         let shared = self.find_last_shared_offset(Histories::from_replication(primary.replication()?))?;
         let is_unsaved = |mark: &Mark| mark.offset >= shared && mark.calls.saves == self.calls.saves;
         let index = self.marks.iter().position(is_unsaved)?;
@@ -182,15 +217,23 @@ impl WriteHistory {
         let has_saved = before.offset >= shared && before.calls.saves != first.calls.saves;
         let kept = if has_saved { first.offset } else { shared };
 
+        // The first mark can be the first poll of this exporter, long after the histories have parted.
+        let after = if index > 0 || first.offset == shared {
+            Some(before.at)
+        } else {
+            replicated.filter(|mark| mark.replid == self.replid && mark.offset <= shared).map(|mark| mark.at)
+        };
+
         let (offset, until) = self.last;
         let loss = LostWrites {
             new_primary: primary.id,
             commands: self.marks.last()?.calls.writes - first.calls.writes,
             bytes: offset.saturating_sub(kept),
-            after: before.at,
+            after: after.unwrap_or(first.at),
             until,
             seen_at: now,
             may_be_cache: false,
+            may_be_older: after.is_none(),
         };
         (loss.commands > 0 && loss.bytes > 0).then_some(loss)
     }

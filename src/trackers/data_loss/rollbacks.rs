@@ -213,6 +213,7 @@ impl SaveHistory {
             until: now.at.minus(Duration::from_secs(uptime)).max(self.last.at),
             seen_at: now.at,
             may_be_cache,
+            may_be_older: false,
         };
         Some(Rollback { loss, replid: self.replid.clone(), offset: self.last.offset })
     }

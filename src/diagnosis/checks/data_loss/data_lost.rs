@@ -165,13 +165,14 @@ fn find_lost_writes(context: &Context<'_>, old: &Member, may_be_cache: bool) -> 
         build_discarded_finding(context, old, loss)
     };
 
+    let start = if loss.may_be_older { "first_seen_as_primary" } else { "written_after" };
     let [after, until] =
         [loss.after, loss.until].map(|at| context.view.wall_clock.to_wall_time(at).to_date_and_time().1);
     Some(
         finding
             .with_evidence("writes_lost", Count(loss.commands))
             .with_evidence("bytes_lost", Bytes(loss.bytes))
-            .with_evidence("written_after", context.time(loss.after))
+            .with_evidence(start, context.time(loss.after))
             .with_evidence("primary_until", context.time(loss.until))
             .with_evidence("seen_at", context.time(loss.seen_at))
             .with_word("FIRST_TIME", after)
@@ -191,7 +192,11 @@ fn build_discarded_finding(context: &Context<'_>, old: &Member, loss: &LostWrite
         "It accepted them as a primary while {new} did not receive them, and has copied that node since."
     );
 
-    Finding::new(Subject::node(old), headline).with_details(details).in_situation("writes_were_discarded")
+    Finding::new(Subject::node(old), headline)
+        .with_details(details)
+        .with_nodes("WATCHED", (!loss.may_be_older).then_some(old))
+        .with_nodes("UNWATCHED", loss.may_be_older.then_some(old))
+        .in_situation("writes_were_discarded")
 }
 
 fn build_rollback_finding(context: &Context<'_>, primary: &Member, loss: &LostWrites) -> Finding {

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use super::handover_series::list_handover_series;
-use crate::checks::framework::remembered::{find_stall_since, work_before_silence};
+use crate::checks::framework::remembered::{describe_late_sight, find_stall_since, work_before_silence};
 use crate::checks::node_states::{Restarts, describe_work, list_restarts};
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::restart::Restart;
@@ -75,8 +75,9 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
         let when = view.format_time(batch[0].at);
         let title = format!("Failovers in {name}");
         let headline = format!("{title} at {when}.");
-        let details =
+        let takeover =
             format!("Replicas took over from {}, which replied again afterwards.", join_first(&old, 4));
+        let details = format!("{} {takeover}", describe_late_sight(context, batch[0].at)).trim().to_owned();
 
         let group = NodeGroup {
             nodes: old.iter().map(|node| node.id).collect(),
@@ -119,6 +120,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
     let last = *all.last()?;
     let mut finding = Finding::new(Subject::shard(&last.shard), write_headline(context, last))
+        .with_details(describe_late_sight(context, last.seen_at))
         .with_details(write_details(context, last))
         .with_magnitude(all.iter().map(|failover| failover.uncovered_seconds).sum())
         .with_evidence("before", &last.old_primary)

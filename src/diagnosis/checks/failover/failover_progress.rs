@@ -20,6 +20,17 @@ pub(super) fn seconds_since_failure(context: &Context<'_>, primary: &Member) -> 
     }
 }
 
+/// For how long a primary has failed, such as `at least 2 min` if only the first poll shows its start.
+pub(super) fn describe_time_since_failure(context: &Context<'_>, primary: &Member) -> Option<String> {
+    let seconds = seconds_since_failure(context, primary)?;
+    let observed = observed_seconds(context);
+    let is_from_first_poll =
+        matches!(first_failure(context, primary.id), Seen { age, .. } if age >= observed && age >= seconds);
+
+    let at_least = if is_from_first_poll { "at least " } else { "" };
+    Some(format!("{at_least}{}", format_seconds(seconds)))
+}
+
 /// Why it is not known yet whether a failover takes too long: an owner had failed before the first poll. A peer that was
 /// restarted, or has heard of a later pong, reports a shorter time.
 pub(super) fn find_failure_of_unknown_age(context: &Context<'_>) -> Option<String> {

@@ -5,7 +5,9 @@
 //! by that peer's clock, so that an exporter that starts later reports the failure too. If all replicas are dead, there is
 //! nothing to promote: `slots_uncovered` reports that.
 
-use super::failover_progress::{failover_timeout, find_failure_of_unknown_age, seconds_since_failure};
+use super::failover_progress::{
+    describe_time_since_failure, failover_timeout, find_failure_of_unknown_age, seconds_since_failure,
+};
 use super::promotion::group_candidates;
 use crate::checks::impact::{measure_impact, slots_failing_with};
 use crate::checks::prelude::*;
@@ -53,7 +55,8 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> 
         _ => "the reason is only in their logs".to_owned(),
     };
 
-    let duration = waited.map(|waited| format!(" for {}", format_seconds(waited))).unwrap_or_default();
+    let duration =
+        describe_time_since_failure(context, primary).map(|time| format!(" for {time}")).unwrap_or_default();
     let slots = context.view.reference_row(primary.id).map_or(0, |row| row.slots.len());
     let headline = format!(
         "Failover stalled{duration}: {} of failed primary {primary} {} down.",

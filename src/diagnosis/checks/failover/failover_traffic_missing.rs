@@ -6,6 +6,7 @@
 //! the old primary still serves, such as `PUBLISH`, do not count as missing. The clients of the old primary are listed once per
 //! failover, and once per run of `check`. Metrics and logs never name them.
 
+use crate::checks::framework::remembered::describe_late_sight;
 use crate::checks::prelude::*;
 use rce_cluster::parse::client_list::RedirectedClients;
 use rce_trackers::failover::FailoverTraffic;
@@ -55,6 +56,7 @@ fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Fin
     }
 
     let finding = Finding::new(Subject::shard(&new.shard), headline)
+        .with_details(describe_late_sight(context, traffic.promoted_at))
         .with_details(details)
         .with_magnitude((1.0 - ratio) * traffic.before)
         .with_optional_evidence(RedirectedClients::EVIDENCE, clients.map(|clients| clients.to_string()))

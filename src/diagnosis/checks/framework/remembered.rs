@@ -7,7 +7,7 @@ use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::counter_rates::Counter;
-use rce_trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
+use rce_trackers::data_loss::{Absence, CopyTimes, KeptKeys, KeyLoss, LostWrites, Replicated};
 use rce_trackers::failover::{FailedHandovers, HandoverRequests};
 use rce_trackers::node_states::{Contents, Work};
 use rce_trackers::replication::{SyncProgress, UnstableLink};
@@ -47,6 +47,24 @@ pub(in crate::checks) fn may_be_older(context: &Context<'_>, first_seen: Monoton
     context.history.times.observed_since.is_none_or(|since| first_seen <= since)
 }
 
+/// A sentence for an event that was first seen at this time, if the exporter was away until then; otherwise empty.
+pub(in crate::checks) fn describe_late_sight(
+    context: &Context<'_>,
+    first_seen: MonotonicTime,
+) -> &'static str {
+    if context.history.times.observed_since != Some(first_seen) {
+        return "";
+    }
+    "It happened at that time or earlier, because the exporter had just started."
+}
+
+/// For how long a rate has lasted, such as `at least 2 min` if the first measurement has shown it.
+pub(in crate::checks) fn describe_age_of_rate(context: &Context<'_>, since: MonotonicTime) -> String {
+    let age = format_seconds(context.view.polled_at.seconds_since(since));
+    // A rate needs two polls.
+    if may_be_older(context, since.minus(context.interval * 3 / 2)) { format!("at least {age}") } else { age }
+}
+
 /// Why a check that compares rates cannot be clear yet; `None` once the polls have measured the commands of any node.
 pub(in crate::checks) fn find_missing_rates(context: &Context<'_>) -> Option<&'static str> {
     let mut rates = context.history.counter_rates.iter().map(|rates| rates.get(Counter::ExporterCommands));
@@ -76,6 +94,11 @@ pub(in crate::checks) fn last_key_loss(context: &Context<'_>, id: NodeId) -> Rem
 pub(in crate::checks) fn last_persistence(context: &Context<'_>, id: NodeId) -> Remembered<Persistence> {
     let seen_at = context.history.times.nodes.persistence_seen_at.get(&id).copied();
     remember(context, context.history.persistence.get(&id).copied().zip(seen_at))
+}
+
+/// How old the RDB file and the keys of a node were at its last reply. It is known only while the node or its primary does not reply.
+pub(in crate::checks) fn find_copy_times(context: &Context<'_>, id: NodeId) -> Option<CopyTimes> {
+    context.history.times.nodes.copy_times.get(&id).copied()
 }
 
 /// The value that a setting had before its last change; the age is that of the change.

@@ -48,8 +48,9 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     // A failure is known long before the migration counts as stalled.
     let cause = find_stall_cause(context, source, target, &slots).filter(|cause| cause.failure.is_some());
     let failed = cause.as_ref().map_or(String::new(), |cause| format!("; {}", cause.words));
-    let headline =
-        format!("Slot migration from {} to {} open for {}.", ends[0], ends[1], format_seconds(longest));
+    let at_least = if open.iter().any(|open| is_age_unknown(context, open)) { "at least " } else { "" };
+    let age = format_seconds(longest);
+    let headline = format!("Slot migration from {} to {} open for {at_least}{age}.", ends[0], ends[1]);
     let limit = format_seconds(context.limits.migration_slow_seconds);
     let details = format!("That is more than {limit}, for slots {slots}{left}{failed}.");
 

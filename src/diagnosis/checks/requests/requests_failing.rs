@@ -15,7 +15,7 @@ use super::failure_causes::{evaluate_requests, find_request_rates, find_requests
 use super::lasting_refusals::{find_lasting_refusals, find_refusals_of_unknown_age};
 use super::removed_nodes::evaluate_removed_nodes;
 use crate::checks::Note;
-use crate::checks::framework::remembered::may_be_older;
+use crate::checks::framework::remembered::{describe_age_of_rate, may_be_older};
 use crate::checks::prelude::*;
 use rce_cluster::model::error_codes::MOVED;
 use rce_cluster::model::formats::{format_number, format_rate};
@@ -93,7 +93,7 @@ fn find_ignored_redirects(context: &Context<'_>, node: Node<'_>) -> Option<Findi
     let headline = format!(
         "At least {} requests/s to {node} have failed with MOVED for {}.",
         format_number(redirects.mean_rate),
-        format_seconds(context.view.polled_at.seconds_since(redirects.since))
+        describe_age_of_rate(context, redirects.since)
     );
     let details = "Clients do not follow the redirects. A client probably runs without cluster mode.";
 

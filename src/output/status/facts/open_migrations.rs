@@ -24,7 +24,9 @@ pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator
         let age = migration.started_at.map_or(0.0, |at| result.view.polled_at.seconds_since(at).max(0.0));
         let mechanism = migration.mechanism.as_str();
         let age = format_seconds(age);
-        format!("{slots} from {source} to {target} by {mechanism}, open for {age}{keys}")
+        let at_least =
+            if migration.started_at == result.history.times.observed_since { "at least " } else { "" };
+        format!("{slots} from {source} to {target} by {mechanism}, open for {at_least}{age}{keys}")
     })
 }
 

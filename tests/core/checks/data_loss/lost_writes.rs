@@ -3,7 +3,7 @@
 use crate::checks::incidents::find_only_incident;
 use crate::checks::polls::{healthy, info_on_all};
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::{CheckedPoll, evidence};
+use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "data_lost";
@@ -135,4 +135,36 @@ fn save_excuses_only_the_writes_before_it() {
     let checked = play(&healthy(), write_and_save, |last| demote(last, 0));
 
     assert_eq!(evidence(checked.finding(CODE), "writes_lost"), "600");
+}
+
+/// The first primary writes alone for ten polls, and the exporter is restarted after the sixth. Returns the step about the loss.
+fn restart_during_loss(restart: fn(&mut Timeline)) -> String {
+    let cluster = healthy().info("m1", "master_replid", OLD_HISTORY).info("r1", "master_replid", OLD_HISTORY);
+    let cluster = cluster.offset("r1", START);
+    let mut timeline = Timeline::new();
+    timeline.poll(&write(cluster.clone(), 0), 4);
+
+    for poll in 1..=10 {
+        timeline.poll(&write(cluster.clone().hang("r1"), poll), 1);
+        if poll == 6 {
+            restart(&mut timeline);
+        }
+    }
+
+    timeline.poll(&demote(write(cluster, 10), 0), 4).shown_steps(CODE).concat()
+}
+
+#[test]
+fn first_poll_is_not_the_start_of_lost_writes() {
+    let step = restart_during_loss(|timeline| timeline.analyzer = Analyzer::new());
+
+    assert!(step.contains("The loss began at `08:54:15` or earlier"), "{step}");
+    assert!(!step.contains("from about"), "{step}");
+}
+
+#[test]
+fn state_file_keeps_the_start_of_lost_writes() {
+    let step = restart_during_loss(|timeline| timeline.restart(5));
+
+    assert!(step.contains("from about `08:53:40` to"), "{step}");
 }

@@ -7,7 +7,7 @@ use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::finding::Severity;
 
 use crate::checks::polls::{POLL, PollSequence, healthy, later, poll_all};
-use crate::checks::timeline::Timeline;
+use crate::checks::timeline::{Timeline, failed};
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::{Analyzer, CheckedPoll, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, START};
@@ -283,4 +283,19 @@ fn state_file_keeps_what_was_confirmed() {
         assert_eq!(is_planned(&checked), Some(is_handover));
         assert_eq!(checked.finding(CHECK).situation, saved.finding(CHECK).situation);
     }
+}
+
+#[test]
+fn failover_while_the_exporter_was_away_may_be_earlier_than_its_first_poll() {
+    let find_summary = |is_away: bool| {
+        let mut timeline = Timeline::new();
+        timeline.poll(&healthy(), 2);
+        if is_away {
+            timeline.restart(120);
+        }
+        timeline.poll(&failed(healthy(), "m1").promote("r1"), 2).finding(CHECK).summary.clone()
+    };
+
+    assert!(find_summary(true).contains("at that time or earlier"));
+    assert!(!find_summary(false).contains("or earlier"));
 }

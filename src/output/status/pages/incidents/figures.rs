@@ -73,7 +73,15 @@ fn describe_affected(incident: &Incident, clock: WallClock) -> String {
 
     let duration = format_exact_duration(harm.affected_seconds);
     let in_total = if period.seconds() - harm.affected_seconds >= 1.0 { " in total" } else { "" };
-    format!("{}, for {duration}{in_total} ({}).", incident.describe_period(period, clock), basis.as_str())
+    let mut text = format!(
+        "{}, for {duration}{in_total} ({}).",
+        incident.describe_period(period, clock),
+        basis.as_str()
+    );
+    if !incident.is_start_known {
+        text += " It may have begun earlier.";
+    }
+    text
 }
 
 fn describe_peak(incident: &Incident) -> String {
