@@ -13,7 +13,7 @@
 //! | `election.rs` | Would a replica be elected if its primary failed? |
 //! | `capacity.rs`, `handover.rs` | Would it serve as well as its primary, and may that hand over now? |
 //! | `ranking.rs` | Which replica is the best one? |
-//! | `absent_nodes.rs` | Which nodes must come back before slots change? |
+//! | `absent_nodes.rs` | Which nodes must come back before slots change, and which only afterwards? |
 //! | `setting_effects.rs` | Would a new value of a setting harm a node? |
 
 mod absent_nodes;
@@ -32,7 +32,7 @@ mod ranking;
 mod setting_effects;
 mod votes;
 
-pub use absent_nodes::{is_absent, list_absent_nodes};
+pub use absent_nodes::{is_absent, list_absent_nodes, may_hide_keys, would_take_unassigned_slots};
 pub use caches::{find_cached_keys, is_cache};
 pub use capacity::{MemoryUse, list_weaknesses};
 pub use copies::{

@@ -14,6 +14,7 @@ mod pods;
 mod procedures;
 mod replacements;
 mod runbooks;
+mod starts;
 mod step;
 mod step_list;
 mod steps;

@@ -2,9 +2,12 @@
 //!
 //! A node returns with the slots and the open migrations of its `nodes.conf`. For example, the former target of a migration on
 //! Valkey 9 takes a slot that was closed meanwhile, and wins its whole shard back with its old keys.
+//!
+//! For unassigned slots, the order is the opposite if the node is a primary that was replaced. Its `nodes.conf` still lists its former
+//! slots, and it gets each of them that has no owner when it returns.
 
 use super::Presence;
-use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::cluster_view::{ClusterView, Member, find_owner_that_lacks};
 
 /// Whether a node is down or cut off from its peers, and can return.
 pub fn is_absent(view: &ClusterView, node: &Member) -> bool {
@@ -29,4 +32,46 @@ pub fn list_absent_nodes<'a>(view: &'a ClusterView, nodes: &[&Member]) -> Vec<&'
         }
     }
     absent
+}
+
+/// Whether a node is a replaced primary that must stay away until the unassigned slots have an owner.
+pub fn would_take_unassigned_slots(view: &ClusterView, node: &Member) -> bool {
+    let unassigned = &view.coverage.unassigned;
+    if unassigned.is_empty() || !node.is_primary() || !is_absent(view, node) {
+        return false;
+    }
+    // Only a node that replies shows which slots it claims.
+    if (node.is_up() || node.owns_slots()) && node.slots.is_disjoint(unassigned) {
+        return false;
+    }
+
+    view.primaries().any(|other| other.config_epoch > node.config_epoch && has_replaced(view, other, node))
+}
+
+/// Whether a primary with a higher epoch has taken over from a former one.
+fn has_replaced(view: &ClusterView, primary: &Member, former: &Member) -> bool {
+    if primary.shard == former.shard || !primary.slots.is_disjoint(&former.slots) {
+        return true;
+    }
+
+    // The shard of a node that was never seen is not known. It may itself be the last owner of the unassigned slots.
+    let has_replica = view.followers(former.id).any(|replica| !is_absent(view, replica));
+    !has_replica && primary.was_promoted() && may_have_lost_slots(view, primary)
+}
+
+/// Whether anything points to a primary as the last owner of the unassigned slots.
+fn may_have_lost_slots(view: &ClusterView, primary: &Member) -> bool {
+    let unassigned = &view.coverage.unassigned;
+    let keys = primary.snapshot.as_ref().and_then(|own| own.count_keys_in(unassigned));
+
+    keys.is_some_and(|keys| keys > 0)
+        || may_hide_keys(primary)
+        || !primary.owns_slots()
+        || find_owner_that_lacks(view, unassigned).is_some_and(|owner| owner.id == primary.id)
+}
+
+/// Whether a node may have keys that no count shows. The servers with `CLUSTER MIGRATION` count no keys in slots that they do not own.
+pub fn may_hide_keys(node: &Member) -> bool {
+    let hides_keys = node.cluster_info().is_some_and(|info| info.active_migrations.is_some());
+    hides_keys && node.keys() != Some(0)
 }

@@ -9,6 +9,7 @@ mod departures;
 mod pods;
 mod promotions;
 mod returns;
+mod rivals;
 mod settings;
 mod slots;
 
@@ -24,6 +25,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, Votes, find_winner};
+pub(super) use rivals::describe_ages;
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
 pub const PROCEDURES_PAGE: &str =
@@ -38,6 +40,7 @@ pub(super) const REPAIR_DISK: &str = "repair-a-disk";
 pub(super) const REPLACE: &str = "replace-a-node";
 pub(super) const FIND_MISSING_PODS: &str = "find-missing-pods";
 pub(super) const WAIT_BEFORE_REBALANCE: &str = "wait-before-a-rebalance";
+pub(super) const CHOOSE_COPY: &str = "choose-the-newer-copy";
 const PROMOTE: &str = "promote-a-replica";
 const TAKE_OVER: &str = "promote-without-an-election";
 const GIVE_UP: &str = "give-up-a-shard";
@@ -62,6 +65,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
     Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
     Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
+    Procedure { name: CHOOSE_COPY, assign_roles: rivals::choose_copy },
     Procedure { name: "start-a-primary", assign_roles: returns::start_primary },
     Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
     Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
@@ -178,6 +182,12 @@ impl Progress {
             REPAIR_DISK => {
                 self.repaired
                     .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
+            }
+            // The person has chosen the newer copy. A restore of the older one would only bring deleted keys back.
+            CHOOSE_COPY => {
+                let decided = [role::POSTPONED, role::PREFERRED].map(|it| roles.nodes_with_role(it)).concat();
+                self.files.retain(|id| !decided.contains(id));
+                self.copied.retain(|id| !decided.contains(id));
             }
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
             GIVE_UP => self.given_up.extend(ids),

@@ -3,17 +3,17 @@
 use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
-    CHANGE_SETTING, Call, FIND_MISSING_PODS, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS, SAVE_A_COPY,
-    WAIT_BEFORE_REBALANCE, describe_stakes,
+    CHANGE_SETTING, CHOOSE_COPY, Call, FIND_MISSING_PODS, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
+    SAVE_A_COPY, WAIT_BEFORE_REBALANCE, describe_ages, describe_stakes,
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
-use super::{placeholders, pods, replacements};
-use crate::checks::Check;
+use super::{placeholders, pods, replacements, starts};
+use crate::checks::{Check, SLOTS_UNCOVERED};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::service::ServiceFacts;
-use rce_cluster::shard::{Presence, find_root};
+use rce_cluster::shard::{Presence, find_root, would_take_unassigned_slots};
 
 /// The role of the nodes that a step on a host brings back or may start.
 const RETURNING: &str = "RETURNING";
@@ -28,6 +28,10 @@ const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the 
 /// Precedes the first step that needs a quorum, while there is none.
 const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next step, which fails while too few primaries reach \
                             each other.";
+
+/// Precedes the first step that can bring back a replaced primary, while slots are unassigned.
+const SLOTS_FIRST: &str = "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step. A former primary \
+                           would take these slots when it returns, and serve its old keys.";
 
 /// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
@@ -55,6 +59,8 @@ pub(super) struct StepList<'a> {
     needs_split_brain_warning: bool,
     /// Whether the list leaves it to another check to bring back the quorum, and has no step for that yet.
     may_need_quorum_warning: bool,
+    /// Whether the list leaves unassigned slots to another finding, and has no step for that yet.
+    may_need_slots_warning: bool,
     has_ended: bool,
 }
 
@@ -73,6 +79,7 @@ impl<'a> StepList<'a> {
             skips_settings: false,
             needs_split_brain_warning: !check.steps.ends_split_brain && has_unsaved_loser(finding, view),
             may_need_quorum_warning: !check.steps.restores_votes && view.facts.has_gossip && !view.is_pasted,
+            may_need_slots_warning: leaves_unassigned_slots(check, finding, view),
             has_ended: false,
         }
     }
@@ -184,6 +191,11 @@ impl<'a> StepList<'a> {
                 }
             }
 
+            if procedure.name == CHOOSE_COPY && template.takes_reason {
+                let named = placeholders::find_named_nodes(template.text, &roles, self.view);
+                stakes = describe_ages(&named, self.finding, self.view);
+            }
+
             let first = self.steps.len();
             self.add(template, &roles, stakes.as_deref().unwrap_or(reason));
             for step in &mut self.steps[first..] {
@@ -249,7 +261,7 @@ impl<'a> StepList<'a> {
             marked.step.commands.retain(|command| command.line.is_empty());
         }
 
-        self.add_warnings(template);
+        self.add_warnings(template, roles);
         if template.moves_slots {
             self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
         }
@@ -264,6 +276,7 @@ impl<'a> StepList<'a> {
                 action.nodes.iter().filter_map(|label| Some(self.view.member_by_label(label)?.id)).collect();
             marked.effect = StepEffect { kind: EffectKind::Reconnect, nodes, ..StepEffect::default() };
         }
+        starts::add_advice(&mut marked, self.finding, self.view);
         if self.view.has_pods() {
             pods::name_pods(&mut marked, self.view);
         }
@@ -273,7 +286,13 @@ impl<'a> StepList<'a> {
     }
 
     /// Adds the warnings that another runbook must be followed before this step. A list has each warning at most once.
-    fn add_warnings(&mut self, template: &StepTemplate<'_>) {
+    fn add_warnings(&mut self, template: &StepTemplate<'_>, roles: &Finding) {
+        if self.may_need_slots_warning && can_return_former_owner(template, roles, self.view) {
+            let warning = Step { text: SLOTS_FIRST.to_owned(), commands: Vec::new() };
+            self.steps.push(MarkedStep::new(warning, self.operation));
+            self.may_need_slots_warning = false;
+        }
+
         if template.reconnects_nodes && self.needs_split_brain_warning {
             let warning = Step { text: SAVE_LOSER_FIRST.to_owned(), commands: Vec::new() };
             self.steps.push(MarkedStep::new(warning, self.operation));
@@ -446,6 +465,25 @@ fn mark_step(step: &mut MarkedStep, procedure: &'static str, effect: &StepEffect
 fn has_unsaved_loser(finding: &Finding, view: &ClusterView) -> bool {
     let saved = finding.nodes_with_role(role::ENDANGERED).iter().filter_map(|id| view.member(*id));
     !saved.fold(view.coverage.conflicting.clone(), |left, node| left.difference(&node.slots)).is_empty()
+}
+
+/// Whether slots are unassigned, and a finding is not the one whose steps assign them.
+fn leaves_unassigned_slots(check: &Check, finding: &Finding, view: &ClusterView) -> bool {
+    let assigns_them = check.is(&SLOTS_UNCOVERED) && finding.subject.nodes.is_empty();
+    !view.coverage.unassigned.is_empty() && !view.is_pasted && !assigns_them
+}
+
+/// Whether a step can bring back a primary that would take unassigned slots. A repair of the network can reconnect any node that runs.
+fn can_return_former_owner(template: &StepTemplate<'_>, roles: &Finding, view: &ClusterView) -> bool {
+    let mut nodes = Vec::new();
+    if template.action.is_some_and(|name| starts::is_start(name) || template.reconnects_nodes) {
+        nodes = placeholders::find_named_nodes(template.text, roles, view);
+    }
+    if template.reconnects_nodes {
+        nodes.extend(view.primaries().filter(|node| !view.is_stopped(node)));
+    }
+
+    nodes.iter().any(|node| would_take_unassigned_slots(view, node))
 }
 
 /// Whether a setting can be changed only in the configuration file.

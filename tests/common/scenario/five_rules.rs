@@ -1,6 +1,6 @@
 //! Checks a list of steps, as JSON has it, against those of the five rules that the list itself shows.
 
-use rce_cluster::shard::find_harm;
+use rce_cluster::shard::{find_harm, would_take_unassigned_slots};
 use redis_cluster_exporter::advice::{MarkedStep, ShellCommand};
 use redis_cluster_exporter::model::cluster_view::ClusterView;
 use redis_cluster_exporter::model::finding::Finding;
@@ -71,7 +71,8 @@ pub(super) fn find_early_change_of_slots(
     finding: &Finding,
     view: &ClusterView,
 ) -> Option<String> {
-    if TAKEOVERS.contains(&finding.situation) {
+    let precedes_former_owner = view.primaries().any(|node| would_take_unassigned_slots(view, node));
+    if TAKEOVERS.contains(&finding.situation) || precedes_former_owner {
         return None;
     }
 

@@ -3,8 +3,10 @@
 mod already_so;
 mod calculated_settings;
 mod command_lines;
+mod failed_starts;
 mod first_steps;
 mod followed_lists;
+mod former_owners;
 mod incident_reports;
 mod missing_nodes;
 mod pods;

@@ -9,6 +9,9 @@ pub const ABSENT: &str = "ABSENT";
 /// The role of the replicas that the steps promote.
 pub const CHOSEN: &str = "CHOSEN";
 
+/// The role of nodes that are down, and that have stopped again after each of several recent starts.
+pub const CRASHING: &str = "CRASHING";
+
 /// The role of nodes that run, but are cut off from their peers.
 pub const CUTOFF: &str = "CUTOFF";
 
@@ -29,6 +32,9 @@ pub const FAILED_SAVE: &str = "FAILED_SAVE";
 
 /// The role of nodes that cannot save to disk.
 pub const FAILING: &str = "FAILING";
+
+/// For each node with the role [`RIVAL`], the age of the file of its primary. It follows the name of that primary.
+pub const FILE_AGES: &str = "FILE_AGES";
 
 /// The role of nodes that the steps treat as permanently lost.
 pub const GONE: &str = "GONE";
@@ -82,6 +88,9 @@ pub const POD: &str = "POD";
 /// The role of stopped primaries that stay stopped until a later poll shows whether their silent replica still runs.
 pub const POSTPONED: &str = "POSTPONED";
 
+/// The role of those nodes with the role [`RIVAL`] that serve their shard, unless a person chooses the file of their primary.
+pub const PREFERRED: &str = "PREFERRED";
+
 /// The role of the primaries that the steps name, such as the primary of a replica.
 pub const PRIMARY: &str = "PRIMARY";
 
@@ -99,6 +108,15 @@ pub const REPLICA: &str = "REPLICA";
 
 /// The role of nodes whose keys a rejoin saves before a full sync deletes them.
 pub const RESCUED: &str = "RESCUED";
+
+/// For each node with the role [`CRASHING`], its recent restarts. They follow the name of the node.
+pub const RESTARTS: &str = "RESTARTS";
+
+/// The role of replicas whose copy may be newer or older than the RDB file of their stopped primary.
+pub const RIVAL: &str = "RIVAL";
+
+/// For each node with the role [`RIVAL`], the age of its copy. It follows the name of the node.
+pub const RIVAL_AGES: &str = "RIVAL_AGES";
 
 /// The role of nodes whose server runs or, in a finding about fragmentation, whose active defragmentation runs.
 pub const RUNNING: &str = "RUNNING";

@@ -79,6 +79,12 @@ pub(super) fn promote(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
+/// Names replicas that replace their stopped primaries now, without an election if too few primaries can vote.
+pub(super) fn name_replacements(call: &Call<'_>, replicas: &[&Member]) -> Finding {
+    let has_votes = replicas.iter().all(|replica| can_elect(call.view, replica));
+    name_promotions(call, replicas, if has_votes { Request::PLAIN } else { WITHOUT_ELECTION })
+}
+
 pub(super) fn take_over(call: &Call<'_>) -> Finding {
     name_promotions(call, &call.nodes(0), WITHOUT_ELECTION)
         .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))

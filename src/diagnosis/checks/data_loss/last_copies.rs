@@ -1,8 +1,10 @@
 //! Which nodes may have keys that no other node has: writes that their successor never got, or keys that this successor has lost
 //! since. The steps save such a node, also if the exporter has not seen enough to tell.
 
+mod copy_ages;
 mod losses;
 pub(super) mod recovery;
+pub(super) mod rivals;
 mod stakes;
 
 use crate::checks::failover::group_candidates;
@@ -10,7 +12,7 @@ use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
     failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
-use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
+use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure, with_failed_starts};
 use crate::checks::prelude::*;
 use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, may_have_missed_deletion,
@@ -88,6 +90,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         }
     }
 
+    let finding = with_failed_starts(context, finding, &nodes);
     let finding = if stakes.is_empty() { finding } else { finding.with_words(role::STAKES, stakes) };
     holders.into_iter().fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }

@@ -13,7 +13,7 @@ mod kept_by_replica;
 
 use super::former_owner::slots_to_give_back;
 use crate::checks::framework::remembered::has_kept_keys;
-use crate::checks::node_states::with_absent_nodes;
+use crate::checks::node_states::{with_absent_nodes, without_former_owners};
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::errors::CommandError;
@@ -115,7 +115,8 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
         .with_evidence("found_in", slots)
         .with_evidence("slots_have_owner", false)
         .with_word("SLOTS", given_back.to_argument());
-    Some(with_absent_nodes(context, finding, &[node.member]).in_situation("no_node_owns_the_slots"))
+    let finding = with_absent_nodes(context, finding, &[node.member]);
+    Some(without_former_owners(context, finding).in_situation("no_node_owns_the_slots"))
 }
 
 /// The finding for keys that were counted on a primary, in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.

@@ -1,7 +1,11 @@
 //! Names the nodes for which the steps of a finding wait before they change slots.
 
 use crate::checks::prelude::*;
-use rce_cluster::shard::list_absent_nodes;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::shard::{list_absent_nodes, would_take_unassigned_slots};
+
+/// The most former primaries that a summary names.
+const MAX_NAMED_NODES: usize = 3;
 
 /// Gives the role [`role::ABSENT`] to the absent nodes in the shards of these nodes. Pasted text does not show which nodes run.
 pub(in crate::checks) fn with_absent_nodes(
@@ -24,4 +28,24 @@ pub(in crate::checks) fn with_absent_nodes_of_its_shards(context: &Context<'_>, 
     }
 
     with_absent_nodes(context, finding, &nodes)
+}
+
+/// For a finding whose steps assign slots: keeps them from waiting for a replaced primary, which would take these slots.
+///
+/// The replicas of a primary that replies are not awaited then either, because one repair of a host or a network can bring back all.
+pub(in crate::checks) fn without_former_owners(context: &Context<'_>, finding: Finding) -> Finding {
+    let view = context.view;
+    let absent = finding.nodes_with_role(role::ABSENT).iter().filter_map(|id| view.member(*id));
+    let (former, mut awaited): (Vec<_>, Vec<_>) =
+        absent.partition(|node| would_take_unassigned_slots(view, node));
+    if former.is_empty() {
+        return finding;
+    }
+
+    awaited.retain(|node| !view.primary_of(node).is_some_and(Member::is_up));
+    let warning = format!(
+        "Do not bring back {} yet: a former primary would take these slots, and serve its old keys.",
+        join_first(&former, MAX_NAMED_NODES)
+    );
+    finding.with_details(warning).with_nodes(role::ABSENT, awaited)
 }

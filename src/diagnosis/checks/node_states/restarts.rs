@@ -1,8 +1,45 @@
 //! Names the restarts behind a finding, and chooses the steps for their probable cause. These steps are in the runbook of
 //! `slots_flapping`.
 
+use std::time::Duration;
+
 use crate::checks::prelude::*;
 use rce_cluster::model::event_log::restart::{Restart, RestartSign};
+
+/// The time within which restarts count as attempts to start a node that is down now.
+const RECENT: Duration = minutes(30);
+
+/// The fewest restarts that show that a node does not stay up. A single one can be planned.
+const MIN_FAILED_STARTS: usize = 2;
+
+/// The restarts of a node within the last half hour, oldest first.
+pub(in crate::checks) fn list_recent_restarts<'a>(context: &Context<'a>, id: NodeId) -> Vec<&'a Restart> {
+    let own = context.history.restarts.iter().filter(|restart| restart.node == id);
+    own.filter(|restart| context.view.polled_at.duration_since(restart.seen_at) <= RECENT).collect()
+}
+
+/// Gives the role [`role::CRASHING`] to those of these nodes that are down after several recent starts.
+pub(in crate::checks) fn with_failed_starts(
+    context: &Context<'_>,
+    finding: Finding,
+    nodes: &[&Member],
+) -> Finding {
+    let mut crashing = Vec::new();
+    let mut descriptions = Vec::new();
+    for node in nodes.iter().filter(|node| !node.is_up()) {
+        let count = list_recent_restarts(context, node.id).len();
+        if count >= MIN_FAILED_STARTS {
+            let window = format_seconds(RECENT.as_secs_f64());
+            crashing.push(*node);
+            descriptions.push(format!("has restarted at least {count} times within {window}"));
+        }
+    }
+
+    if crashing.is_empty() {
+        return finding;
+    }
+    finding.with_nodes(role::CRASHING, crashing).with_words(role::RESTARTS, descriptions)
+}
 
 /// The recent restarts of the nodes of a shard, oldest first.
 pub(in crate::checks) fn list_restarts<'a>(context: &Context<'a>, shard: &str) -> Vec<&'a Restart> {

@@ -8,7 +8,7 @@
 
 use super::bus_links::find_unannounced_bus_port;
 use crate::checks::addresses::find_outdated_addresses;
-use crate::checks::data_loss::{Recovery, choose_recovery};
+use crate::checks::data_loss::{Recovery, choose_recovery, with_rivals};
 use crate::checks::failover::group_candidates;
 use crate::checks::impact::{describe_dead_shards, describe_refusing_primaries};
 use crate::checks::prelude::*;
@@ -132,19 +132,26 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
     let mut to_start = Vec::new();
     let mut to_promote = Vec::new();
     let mut to_bring_back = Vec::new();
+    let mut postponed = Vec::new();
     for primary in stopped {
         match choose_recovery(context, primary) {
             Recovery::Promote(replica) => to_promote.push(replica),
             // Another server has its address, so its files are probably gone.
             _ if !primary.has_its_address() => {}
-            Recovery::BringBack { replicas, .. } => to_bring_back.extend(replicas.first().copied()),
+            Recovery::BringBack { replicas, chosen } => {
+                to_bring_back.extend(replicas.first().copied());
+                if chosen.is_none() {
+                    postponed.push(primary);
+                }
+            }
             Recovery::Start => to_start.push(primary),
         }
     }
 
     let replaced = to_promote.iter().filter_map(|replica| find_root(context.view, replica));
     let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
-    finding
+    with_rivals(context, finding, down)
+        .with_nodes(role::POSTPONED, postponed)
         .with_nodes(DOWN, down.iter().copied())
         .with_nodes("UNRESPONSIVE", silent)
         .with_nodes(role::UNSAVED, indirect)

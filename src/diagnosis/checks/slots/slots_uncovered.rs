@@ -19,7 +19,9 @@ use crate::checks::connections::{connections_refused, find_refusal};
 use crate::checks::failover::group_candidates;
 use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
 use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
-use crate::checks::node_states::{Restarts, describe_last_work, describe_missing_flags, list_restarts};
+use crate::checks::node_states::{
+    Restarts, describe_last_work, describe_missing_flags, list_recent_restarts,
+};
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::event_log::restart::RestartSign;
@@ -247,9 +249,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
 
 /// The latest restarts of an owner, as far as each has ended a process that was still loading, within the last half hour.
 fn find_failed_starts<'a>(context: &Context<'a>, owner: &Member) -> Option<Restarts<'a>> {
-    let mut restarts = list_restarts(context, &owner.shard);
-    restarts
-        .retain(|it| it.node == owner.id && context.view.polled_at.duration_since(it.seen_at) <= minutes(30));
+    let mut restarts = list_recent_restarts(context, owner.id);
     let failed = restarts.iter().rev().take_while(|it| it.sign == Some(RestartSign::Loading)).count();
     Restarts::new(restarts.split_off(restarts.len() - failed))
 }

@@ -14,7 +14,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, find_owner_that_lack
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
-use rce_cluster::shard::{Liveness, find_liveness, find_root, list_replicas};
+use rce_cluster::shard::{Liveness, find_liveness, find_root, list_replicas, would_take_unassigned_slots};
 
 /// The arguments of `repair assign`.
 #[derive(Clone, Debug, Default)]
@@ -71,14 +71,16 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
             "The keys that only {owner} and its replicas have in these {} are lost: they delete them when they rejoin.",
             format_count(slots.len(), "slot")
         ));
-    } else if let silent @ [_, ..] = &view.primaries().filter(|it| !it.is_up()).collect::<Vec<_>>()[..] {
+    } else if let silent @ [_, ..] = &list_silent_primaries(view)[..] {
         cautions.push(format!(
             "Keys in these slots are lost if they are on {}, which cannot be queried.",
             list_nodes(silent)
         ));
     }
     for other in view.primaries().filter(|it| it.id != heir.id && Some(it.id) != request.from) {
-        if census.get(&other.id).is_some_and(|places| !places.slots.is_disjoint(&slots)) {
+        if would_take_unassigned_slots(view, other) {
+            cautions.push(format!("{other} was replaced, and deletes its old keys when it rejoins. Bring it back only afterwards."));
+        } else if census.get(&other.id).is_some_and(|places| !places.slots.is_disjoint(&slots)) {
             cautions.push(format!(
                 "{other} has keys in these slots, too. Clients find them only after `repair move-orphans {other}`."
             ));
@@ -87,7 +89,9 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
 
     let mut concerned = vec![heir];
     concerned.extend(request.from.and_then(|id| view.member(id)));
-    cautions.extend(describe_absent_nodes(view, &concerned));
+    if !view.primaries().any(|it| would_take_unassigned_slots(view, it)) {
+        cautions.extend(describe_absent_nodes(view, &concerned));
+    }
 
     let rows = heir.cluster_nodes().into_iter().flat_map(|reply| &reply.table.rows);
     let listed = SlotSet::union_of(rows.map(|row| &row.slots)).intersection(&missing);
@@ -102,6 +106,11 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
 
     let summary = format!("{heir} gets {} ({slots}).", format_count(slots.len(), "slot"));
     Ok(Plan { cautions, ..Plan::new(summary, commands, heir.id) })
+}
+
+/// The primaries that do not reply, and that may have the current keys of unassigned slots.
+fn list_silent_primaries(view: &ClusterView) -> Vec<&Member> {
+    view.primaries().filter(|it| !it.is_up() && !would_take_unassigned_slots(view, it)).collect()
 }
 
 /// Decides how to give slots to a node that knows no other node, as after the loss of all `nodes.conf`.
@@ -123,6 +132,13 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
 
     for owner in view.owners().filter(|it| Some(it.id) != request.to && !it.slots.is_disjoint(&request.slots))
     {
+        // The other nodes know that it was replaced, and have no owner for the slots that it still claims.
+        if would_take_unassigned_slots(view, owner)
+            && request.slots.difference(&view.coverage.unassigned).is_empty()
+        {
+            continue;
+        }
+
         let taken = owner.slots.intersection(&request.slots);
         let is_working = find_liveness(view, owner) == Liveness::Replying;
         // After a failover, the node of `--to` follows the one that has got its slots.
@@ -175,6 +191,7 @@ fn choose_heir(
     let mut hiding = Vec::new();
     for member in view.members.iter().filter(|member| Some(member.id) != request.from) {
         match census.get(&member.id) {
+            Some(_) if would_take_unassigned_slots(view, member) => {}
             Some(places) if !places.slots.is_disjoint(slots) => showing.push(member),
             Some(places) if places.hidden > 0 && request.from.is_none() => hiding.push(member),
             _ => {}

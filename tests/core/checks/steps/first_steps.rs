@@ -98,7 +98,7 @@ fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
     let old_link = |cluster: Cluster| cluster.link("r1", Link::Down { seconds: 4000 });
     for (aof, save, situation) in [
         ("yes", "", "owner_has_the_keys"),
-        ("no", "3600 1", "owner_has_the_keys"),
+        ("no", "3600 1", "replica_has_old_keys"),
         ("no", "", "replica_has_old_keys"),
     ] {
         let saving = before.clone().setting("m1", "appendonly", aof).setting("m1", "save", save);

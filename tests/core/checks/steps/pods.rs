@@ -46,6 +46,14 @@ fn step_on_a_host_names_the_pod_and_its_volume() {
 }
 
 #[test]
+fn start_of_a_pod_names_the_log_of_its_previous_container() {
+    let texts = analyze(&failed(in_pods(Cluster::healthy(3, 1)), "r1")).shown_steps("node_failed");
+
+    let start = texts.iter().find(|text| text.starts_with("Start")).unwrap();
+    assert!(start.contains("If the server exits again, read `kubectl logs --previous`"), "{start}");
+}
+
+#[test]
 fn every_action_has_a_way_in_kubernetes() {
     let (_, table) = PROCEDURES_PAGE.split_once("| action | what to do | in Kubernetes |").unwrap();
     let rows = Vec::from_iter(table.lines().filter(|line| line.starts_with("| `")));

@@ -196,6 +196,56 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         assert_eq!(stage.send(&stage.primary, "GET {06S}late"), "1");
         stage.finish()
     }),
+    Scenario("slots_uncovered replica_has_old_keys", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("save 3600 1"));
+        stage.disable_election();
+        stage.change(&stage.primary, "SAVE");
+        stage.change(&stage.primary, "SET {06S}late 1");
+        stage.await_reply(&stage.replica, "KEYS *late", "late");
+        stage.break_link();
+        // The replica must have lost its link clearly before the failure.
+        std::thread::sleep(std::time::Duration::from_secs(15));
+        stage.cluster.kill(&stage.primary);
+
+        stage.follow_until("Promote");
+        assert_eq!(stage.send(&stage.replica, "GET {06S}late"), "1");
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered owner_has_the_keys", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("save 3600 1"));
+        stage.change(&stage.primary, "SAVE");
+        stage.change(&stage.primary, "SET {06S}late 1");
+        stage.await_reply(&stage.replica, "KEYS *late", "late");
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+
+        // The person finds that the file of the replica is newer.
+        stage.follow_until("Decide which copy is newer");
+        stage.cluster.start(&stage.replica);
+        let promotion = format!("promote {} --replaces {}", stage.replica, stage.primary);
+        stage.run(&format!("redis-cluster-exporter repair {promotion} --yes"));
+
+        stage.follow_all();
+        assert_eq!(stage.send(&stage.replica, "GET {06S}late"), "1");
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered former_owner_has_the_keys", |name| {
+        play_on(&[REDIS_7_0, VALKEY_9])?;
+        let mut stage = Stage::new(name, in_memory().conf("appendonly yes"));
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.replica, "ROLE", "master");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.exporter.fresh();
+        for node in stage.cluster.nodes().iter().filter(|node| **node != stage.primary) {
+            stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
+            stage.change(node, "CLUSTER DELSLOTS 0");
+        }
+
+        stage.let_failed_nodes_rejoin();
+        stage.finish_with_takeover()
+    }),
     Scenario("slots_uncovered replica_has_an_outdated_epoch", |name| {
         // Newer servers tell the replica the epoch when they deny their votes.
         play_on(&[REDIS_7_0])?;

@@ -1,15 +1,20 @@
 //! Decides whether a stopped primary is started, or a replica is promoted.
 //!
-//! The primary starts, unless a replica runs and had its link until the failure, or only the replica writes files. Polls do not
-//! show which file is newer, because a server also saves when it is shut down. So the steps copy all files first.
+//! A replica takes over if it runs and had its link until the failure, or if only the replica writes files. Otherwise a primary with
+//! an AOF starts. Without an AOF, a replica that may still run comes first, unless the primary was seen to save after that replica
+//! had lost its link. Where the polls do not show which copy is newer, the module `rivals` leaves the choice to a person.
 
+use super::copy_ages::{has_only_its_files, is_file_newer, measure_least_age};
 use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::{group_candidates, has_missed_writes};
 use crate::checks::framework::remembered::{last_keys, replicated_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
-use rce_cluster::shard::{Votes, describe_outdated_epoch, find_winner, has_missed_promotion, replicas_of};
+use rce_cluster::shard::{
+    Presence, Votes, describe_outdated_epoch, find_winner, has_missed_promotion, is_cache, list_replicas,
+    rank_replicas, replicas_of,
+};
 
 /// How the slots of a stopped primary are served again.
 pub(in crate::checks) enum Recovery<'a> {
@@ -44,13 +49,67 @@ pub(in crate::checks) fn choose_recovery<'a>(context: &Context<'a>, primary: &Me
     let mut replicas = replicas_of(view, primary).collect_vec();
     replicas
         .retain(|replica| may_return_with_keys(context, replica) && may_replace(context, replica, primary));
-    if replicas.is_empty() || was_empty_at_failure(context, primary) {
+    if was_empty_at_failure(context, primary) {
         return Recovery::Start;
+    }
+
+    if replicas.is_empty() {
+        let outdated = list_outdated_replicas(context, primary);
+        match outdated.first() {
+            None => return Recovery::Start,
+            Some(newest) if newest.is_up() => return Recovery::Promote(newest),
+            Some(_) => replicas.extend(outdated.into_iter().take_while(|replica| !replica.is_up())),
+        }
     }
 
     replicas.sort_by_key(|it| seconds_since_last_reply(context, it.id).map_or(u64::MAX, |age| age as u64));
     let chosen = replicas.iter().copied().find(|replica| has_the_only_files(context, replica, primary));
     Recovery::BringBack { replicas, chosen }
+}
+
+/// The replicas of a stopped primary that lack its last writes, but whose memory may be newer than its files. The newest comes first.
+pub(in crate::checks) fn list_outdated_replicas<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> Vec<&'a Member> {
+    let view = context.view;
+    if find_persistence(context, primary) == Some(Persistence::EveryWrite) {
+        return Vec::new();
+    }
+
+    let mut replicas = list_replicas(view, primary).collect_vec();
+    replicas.retain(|replica| !has_only_its_files(view, replica) && !may_replace(context, replica, primary));
+    replicas.retain(|replica| !is_file_newer(context, primary, replica));
+    let (mut running, mut silent): (Vec<_>, Vec<_>) = replicas.into_iter().partition(|it| it.is_up());
+
+    running.retain(|replica| can_serve_old_keys(context, replica, primary));
+    let running = rank_replicas(view, running);
+
+    // A silent replica is worth the wait only if it can be newer than the best one that replies.
+    let measure_age = |replica: &Member| measure_least_age(context, replica).unwrap_or(0.0);
+    let best_age = running.first().map_or(f64::INFINITY, |best| measure_age(best));
+    silent.retain(|replica| may_come_back(context, replica) && measure_age(replica) < best_age);
+    silent.sort_by(|one, other| measure_age(one).total_cmp(&measure_age(other)));
+
+    silent.into_iter().chain(running).collect()
+}
+
+/// Whether a replica that replies has keys, and can be promoted. A cache without files is better empty than with outdated values.
+fn can_serve_old_keys(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+    let has_keys = replica.count_shard_keys().is_some_and(|keys| keys > 0);
+    if !has_keys || has_missed_promotion(replica, primary) {
+        return false;
+    }
+
+    let starts_empty = find_persistence(context, primary) == Some(Persistence::Nothing);
+    !(starts_empty && replica.snapshot_with_info().is_some_and(|own| is_cache(context.view, own)))
+}
+
+/// Whether a replica that does not reply may still run, with keys in its memory.
+fn may_come_back(context: &Context<'_>, replica: &Member) -> bool {
+    context.view.find_presence(replica) == Presence::Silent
+        && !context.history.removed.contains(&replica.id)
+        && may_return_with_keys(context, replica)
 }
 
 /// The winner of a split brain that has failed since, unless a replica must replace it.
@@ -123,7 +182,7 @@ fn has_the_only_files(context: &Context<'_>, replica: &Member, primary: &Member)
 }
 
 /// Which files a node writes. A node that was never seen is taken to be set up like the live nodes, above all those of its role.
-fn find_persistence(context: &Context<'_>, node: &Member) -> Option<Persistence> {
+pub(super) fn find_persistence(context: &Context<'_>, node: &Member) -> Option<Persistence> {
     if let Some(snapshot) = node.snapshot_with_info()
         && let Some(own) = Persistence::from_snapshot(snapshot)
     {

@@ -1,6 +1,6 @@
 //! The roles in the steps for nodes that are away together. The findings of the group have judged each shard already.
 
-use crate::checks::data_loss::{is_started_later, with_unsaved_nodes};
+use crate::checks::data_loss::{is_started_later, with_rivals, with_unsaved_nodes};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_FAILED, SLOTS_UNCOVERED};
 use rce_cluster::model::finding::Placeholder;
@@ -181,6 +181,8 @@ pub(super) fn assign_roles(
     }
 
     let finding = with_unsaved_nodes(context, roles.to_finding(view));
+    let owners = finding.nodes_with_role(role::OWNER).iter().filter_map(|id| view.member(*id)).collect_vec();
+    let finding = with_rivals(context, finding, &owners);
     let endangered = list_endangered(view, &finding);
     let checks = apart.map(str::to_owned).sorted().dedup().collect_vec();
     let finding =

@@ -3,7 +3,10 @@
 //! An owner that is silent may still run, and has the newest keys then. If it is stopped, [`choose_recovery`] decides.
 
 use super::full_coverage;
-use crate::checks::data_loss::{Recovery, choose_recovery, find_failed_winner, persistence_at_failure};
+use crate::checks::data_loss::{
+    Recovery, choose_recovery, find_failed_winner, list_outdated_replicas, persistence_at_failure,
+    with_rivals,
+};
 use crate::checks::failover::Candidates;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
@@ -55,10 +58,12 @@ pub(super) fn add_remedy(
     }
 
     let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
+    let finding = with_rivals(context, finding, &[owner]);
     let finding = match choose_recovery(context, owner) {
         Recovery::Promote(replica) => return add_promotion(context, owner, replica, replicas, finding),
         Recovery::BringBack { replicas: silent, chosen } => finding
             .with_nodes(role::REPLICA, chosen)
+            .with_nodes("FALLBACK", list_outdated_replicas(context, owner).into_iter().find(|it| it.is_up()))
             .with_nodes("REPLACED", chosen.and(Some(owner)))
             .with_nodes(role::POSTPONED, chosen.is_none().then_some(owner))
             // A pasted node table shows no keys, but it shows that a replica runs.
@@ -92,7 +97,7 @@ fn add_promotion(
     finding: Finding,
 ) -> Finding {
     let is_among = |nodes: &[&Member]| nodes.iter().any(|node| node.id == replica.id);
-    let is_old = is_among(&replicas.with_old_keys);
+    let is_old = is_among(&replicas.with_old_keys) || is_among(&list_outdated_replicas(context, owner));
     let finding = Finding { guards_last_copy: is_old, ..finding }.with_nodes(role::REPLICA, [replica]);
 
     if is_among(&replicas.without_votes) {

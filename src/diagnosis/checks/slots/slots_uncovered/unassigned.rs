@@ -4,14 +4,15 @@ use super::start_finding;
 use crate::checks::data_loss::slots_to_give_back;
 use crate::checks::failover::{Candidates, group_candidates};
 use crate::checks::framework::remembered::last_owned_slots;
-use crate::checks::node_states::with_absent_nodes_of_its_shards;
+use crate::checks::node_states::{with_absent_nodes_of_its_shards, without_former_owners};
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_owner_that_lacks;
-use rce_cluster::shard::{Presence, failover_candidates, list_absent_nodes, rank_replicas};
+use rce_cluster::shard::{Presence, failover_candidates, list_absent_nodes, may_hide_keys, rank_replicas};
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
-    with_absent_nodes_of_its_shards(context, choose_new_owner(context, slots))
+    let finding = with_absent_nodes_of_its_shards(context, choose_new_owner(context, slots));
+    without_former_owners(context, finding)
 }
 
 fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
@@ -62,8 +63,8 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
     // Another primary gets the slots only if no former owner is known.
     let needs_owner = former.is_empty();
     let smallest = if needs_owner { find_smallest_primary(context.view) } else { None };
-    if context.replying_primaries().any(may_hide_keys) {
-        let searched = context.replying_primaries().filter(|node| needs_owner && may_hide_keys(*node));
+    if context.replying_primaries().any(|node| may_hide_keys(node.member)) {
+        let searched = context.replying_primaries().filter(|node| needs_owner && may_hide_keys(node.member));
         return finding
             .with_nodes("SEARCHED", searched.map(|node| node.member))
             .with_nodes(role::PRIMARY, smallest)
@@ -101,12 +102,6 @@ fn find_former_owners<'a>(context: &Context<'a>, slots: &SlotSet) -> Vec<(&'a Me
         }
     }
     owners
-}
-
-/// Whether a node may have keys that no count shows. The servers with `CLUSTER MIGRATION` count no keys in slots that they do not own.
-fn may_hide_keys(node: Node<'_>) -> bool {
-    let hides_keys = node.member.cluster_info().is_some_and(|info| info.active_migrations.is_some());
-    hides_keys && node.member.keys() != Some(0)
 }
 
 /// Adds the evidence about owners and their replicas. Here the owners are the nodes that still claim some of the slots, and

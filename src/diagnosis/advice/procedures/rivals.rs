@@ -1,0 +1,71 @@
+//! The roles in the procedure in which a person chooses between the RDB file of a stopped primary and the copy of a replica.
+
+use super::{Call, promotions};
+use crate::advice::placeholders::{MAX_NAMED_NODES, find_nodes, find_values, to_code};
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::shard::{find_root, list_replicas};
+
+/// The argument are stopped primaries. Those without a rival need no choice.
+pub(super) fn choose_copy(call: &Call<'_>) -> Finding {
+    let view = call.view;
+    let primaries = call.nodes(0);
+
+    let mut compared = Vec::new();
+    let mut postponed = Vec::new();
+    let mut preferred = Vec::new();
+    let mut starting = Vec::new();
+    let mut with_files = Vec::new();
+    for rival in find_nodes(role::RIVAL, call.finding, view) {
+        let Some(primary) = find_root(view, rival) else { continue };
+        if primaries.iter().all(|it| it.id != primary.id) {
+            continue;
+        }
+
+        compared.push(primary);
+        if call.has_role(rival, role::PREFERRED) {
+            compared.push(rival);
+            postponed.push(primary);
+            preferred.push(rival);
+        } else {
+            // The start of the primary needs copies of its other replicas, too, and one step makes them all.
+            let replicas = list_replicas(view, primary);
+            compared.extend(replicas.filter(|it| it.id == rival.id || call.has_role(it, role::UNSAVED)));
+            starting.push(primary);
+            with_files.push(rival);
+        }
+    }
+
+    promotions::name_replacements(call, &with_files)
+        .with_nodes("COMPARED", compared)
+        .with_nodes(role::POSTPONED, postponed)
+        .with_nodes(role::PREFERRED, preferred)
+        .with_nodes(role::STARTING, starting)
+}
+
+/// The sentences with the ages of both copies, for the first rivals among these nodes; `None` if there is no rival.
+pub(in crate::advice) fn describe_ages(
+    nodes: &[&Member],
+    finding: &Finding,
+    view: &ClusterView,
+) -> Option<String> {
+    let file_ages = find_values(role::FILE_AGES, finding, view);
+    let rival_ages = find_values(role::RIVAL_AGES, finding, view);
+    let ages = file_ages.into_iter().zip(rival_ages);
+
+    let mut pairs = Vec::new();
+    for (rival, (file_age, rival_age)) in find_nodes(role::RIVAL, finding, view).into_iter().zip(ages) {
+        if nodes.iter().any(|node| node.id == rival.id)
+            && let Some(primary) = find_root(view, rival)
+        {
+            pairs.push(format!(
+                "{} {file_age}. {} {rival_age}.",
+                to_code(&primary.label),
+                to_code(&rival.label)
+            ));
+        }
+    }
+
+    pairs.truncate(MAX_NAMED_NODES);
+    if pairs.is_empty() { None } else { Some(pairs.join(" ")) }
+}
