@@ -7,6 +7,7 @@ use itertools::Itertools;
 
 use crate::model::formats::{format_bytes, format_seconds};
 use crate::model::slots::SlotSet;
+use crate::model::time::WallTime;
 
 /// Value of a piece of evidence.
 #[derive(Clone, Debug, PartialEq)]
@@ -98,7 +99,7 @@ impl From<Vec<(String, EvidenceValue)>> for EvidenceValue {
     }
 }
 
-/// Formats the value for people: `12.3 MB`, `1.52`, `0-5460 5462`.
+/// Formats the value for people: `12.3 MB`, `1.52`, `0-5460 5462`, `2026-11-22 17:51:29 UTC`.
 impl fmt::Display for EvidenceValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -107,7 +108,10 @@ impl fmt::Display for EvidenceValue {
             Self::Seconds(s) => f.write_str(&format_seconds(*s)),
             Self::Ratio(r) => write!(f, "{r:.2}"),
             Self::PerSecond(r) => write!(f, "{r:.1}/s"),
-            Self::Time(t) => write!(f, "{t:.3}"),
+            Self::Time(seconds) => {
+                let (date, time) = WallTime::from_seconds(*seconds).to_date_and_time();
+                write!(f, "{date} {time} UTC")
+            }
             Self::Flag(flag) => f.write_str(if *flag { "yes" } else { "no" }),
             Self::Text(text) => f.write_str(text),
             Self::Slots(slots) => write!(f, "{slots}"),

@@ -96,7 +96,7 @@ fn times_from_servers_and_certificates_are_compared_with_the_corrected_wall_cloc
     assert_eq!(judged.firing_of(&SETUP_CHECKS), ["cert_expiring"]);
     let finding = &judged.findings("cert_expiring")[0];
     assert_eq!(evidence(finding, "remaining"), "3.0 d");
-    assert_eq!(evidence(finding, "ends"), format!("{:.3}", (START.0 + 4 * DAY) as f64 / 1e6));
+    assert_eq!(evidence(finding, "ends"), "2025-10-13 08:53:20 UTC");
 
     let moving = tomorrow(healthy()).server(Server::Valkey9).atomic("m1", "m2", 0..=199, "snapshotting");
     let begun = |minutes: u64| {
