@@ -94,7 +94,7 @@ fn logfmt_has_one_line_per_event_from_start_to_stop() {
         [
             r#"level=warn msg="node does not answer" event=node_down cluster="two words" node=127.0.0.1:1 error=connect reason="cannot connect: 127.0.0.1:1: Connection refused (os error 111)""#,
             r#"level=error msg="no node of the cluster replies" event=cluster_down cluster="two words" nodes=0 advice="check host and port: nothing listens there, or not on this address""#,
-            r#"level=warn msg="finding opened" event=finding_opened cluster="two words" check=cluster_unreachable priority=P1 subject=cluster summary="Cluster unreachable: the only known node does not reply. Error: cannot connect: 127.0.0.1:1: Connection refused (os error 111). Host or port is wrong, or the servers are down.""#,
+            r#"level=warn msg="finding opened" event=finding_opened cluster="two words" check=cluster_unreachable priority=P1 subject=cluster summary="Cluster unreachable: no node replies at 127.0.0.1:1. Error: cannot connect: 127.0.0.1:1: Connection refused (os error 111). Host or port is wrong, or the servers are down.""#,
             "level=info msg=stopping event=stopping signal=SIGTERM",
             "level=info msg=stopped event=stopped",
         ]

@@ -21,6 +21,9 @@ pub const MEMORY_IS_FULL: &str = "memory_is_full";
 /// The situation in which the exporter cannot connect to a node, or a replica cannot connect to its primary.
 pub const NO_CONNECTION: &str = "no_connection";
 
+/// The situation in which no seed replies and no node is known.
+pub const NO_SEED_REPLIES: &str = "no_seed_replies";
+
 /// The situation of a finding from pasted text that shows too little to choose any step.
 pub const NO_SITUATION: &str = "unknown";
 

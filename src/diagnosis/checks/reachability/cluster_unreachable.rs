@@ -9,10 +9,13 @@
 use super::query_errors::{has_wrong_seeds, is_locked_out, list_query_errors};
 use crate::checks::Note;
 use crate::checks::prelude::*;
+use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::finding::situation::NO_SEED_REPLIES;
+use rce_cluster::model::formats::join_first;
 
-/// The situation in which no seed replies and no node is known.
-const NO_SEED_REPLIES: &str = "no_seed_replies";
+/// How many addresses a finding names, and its steps test.
+const MAX_SERVERS: usize = 3;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "cluster_unreachable",
@@ -87,22 +90,38 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     };
     let cause =
         if situation == NO_SEED_REPLIES { " Host or port is wrong, or the servers are down." } else { "" };
-    let silence = match known {
+    let seeds = list_given_seeds(context.view);
+    let silence = match (&seeds[..], known) {
         _ if partial_replies > 0 => format!("{silent} of {known} known nodes do not reply"),
-        1 => "the only known node does not reply".to_owned(),
-        _ => format!("none of {known} known nodes replies"),
+        ([seed], _) => format!("no node replies at {seed}"),
+        ([_, _, ..], _) => format!("none of {} seeds replies", seeds.len()),
+        ([], 1) => "the only known node does not reply".to_owned(),
+        ([], _) => format!("none of {known} known nodes replies"),
+    };
+    let addresses = if seeds.len() > 1 {
+        format!("They are {}.", join_first(&seeds, MAX_SERVERS))
+    } else {
+        String::new()
     };
 
     let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
-    let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let finding = finding
         .with_headline(format!("Cluster unreachable: {silence}."))
+        .with_details(addresses)
         .with_details(reason)
         .with_details(cause)
         .in_situation(situation)
         .with_optional_evidence("advice", most_common.and_then(|(.., cause)| cause.advice()))
-        .with_servers("SERVER", servers.take(3).cloned().collect());
+        .with_servers("SERVER", members.chain(seeds).take(MAX_SERVERS).cloned().collect());
     finding.into()
+}
+
+/// The seeds with the names that the user gave them, while none has led to a node. A capture has only their addresses.
+fn list_given_seeds(view: &ClusterView) -> Vec<&Target> {
+    if view.failed_seeds.is_empty() || view.operator.seeds.is_empty() {
+        return view.failed_seeds.iter().map(|seed| &seed.target).collect();
+    }
+    view.operator.seeds.iter().collect()
 }
 
 /// Whether the node that replies at the address of a member knows no other. One of another cluster may have got the address.
