@@ -123,6 +123,10 @@ pub struct Finding {
     /// check. Its steps are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the
     /// alert of the cause is due.
     pub caused_by: Option<&'static str>,
+    /// A finding in any shard whose steps also repair this one. While it is open, this one is its consequence, and shows no steps
+    /// that would compete with those. Unlike `caused_by`, it holds back no alert.
+    #[doc(hidden)]
+    pub repaired_by: Option<OtherFinding>,
     /// How its value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm it.
     #[doc(hidden)]
     pub fluctuation: Option<Fluctuation>,
@@ -154,6 +158,22 @@ pub struct Finding {
     /// Whether its summary admits that no cause is known. It then gets the first of the changes.
     #[doc(hidden)]
     pub lacks_cause: bool,
+}
+
+/// Describes a finding of another check, which may or may not be open.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OtherFinding {
+    /// The code of its check.
+    pub check: &'static str,
+    /// The label of a node in its subject; `None` if any finding of the check fits.
+    pub node: Option<Arc<str>>,
+}
+
+impl OtherFinding {
+    /// Whether a finding of the check with this code fits the description.
+    pub fn matches(&self, check: &str, finding: &Finding) -> bool {
+        self.check == check && self.node.as_ref().is_none_or(|node| finding.subject.nodes.contains(node))
+    }
 }
 
 /// Whether a finding reports nothing but planned work, for which nobody needs a notification.
@@ -225,6 +245,14 @@ impl Finding {
     #[doc(hidden)]
     pub fn with_fluctuation(self, fluctuation: impl Into<Option<Fluctuation>>) -> Self {
         Self { fluctuation: fluctuation.into(), ..self }
+    }
+
+    /// States that the steps of another check repair it, too. With a node, only a finding about that node counts.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_repair_by(self, check: &'static str, node: Option<&Member>) -> Self {
+        let node = node.map(|node| Arc::clone(&node.label));
+        Self { repaired_by: Some(OtherFinding { check, node }), ..self }
     }
 
     /// Sets the situation, which selects the steps of the runbook.

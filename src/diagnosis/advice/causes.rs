@@ -55,6 +55,13 @@ impl FiringCheck<'_> {
         }
 
         let check = self.check_result.check;
+        if let Some(other) = &finding.repaired_by
+            && other.check == check.code
+            && self.check_result.state.findings().iter().any(|cause| other.matches(check.code, cause))
+        {
+            return true;
+        }
+
         let is_named = finding.caused_by == Some(check.code);
         let is_listed = check.explains.contains(&effect.check.code)
             && !(effect.check.causes.has_own_cause)(finding, check);
@@ -227,7 +234,9 @@ impl<'a> Causes<'a> {
             let shard = root.1.subject.shard_in(self.view);
             let rank = |other: &&Finding| {
                 let is_in_other_shard = other.subject.shard_in(self.view) != shard;
-                (is_in_other_shard, !other.guards_last_copy, is_on_other_node(other, root.1))
+                let is_named =
+                    root.1.repaired_by.as_ref().is_some_and(|it| it.matches(next.check.code, other));
+                (!is_named, is_in_other_shard, !other.guards_last_copy, is_on_other_node(other, root.1))
             };
             let Some(closest) = next.state.findings().iter().min_by_key(rank) else { break };
             root = (next, closest);

@@ -120,7 +120,13 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
         .with_map("missing", lost_states)
         .with_optional_evidence("in_no_cluster", (!alone.is_empty()).then(|| EvidenceValue::list(&alone)))
         .with_evidence("slots", primary.slots.clone());
-    Some(add_steps(context, finding, primary, &lost, alone.first().copied(), wanted))
+    let finding = add_steps(context, finding, primary, &lost, alone.first().copied(), wanted);
+
+    // The end of a split brain makes the loser a replica of the winner. A new replica of the loser would copy the wrong keys.
+    if primary.slots.is_subset(&context.view.coverage.conflicting) {
+        return Some(finding.with_repair_by("split_brain", Some(primary)));
+    }
+    Some(finding)
 }
 
 /// Adds the steps for the quickest way to a replica.
@@ -157,7 +163,11 @@ fn add_steps(
     });
     let stopped =
         lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
-    if !stopped.is_empty() {
+    if let Some(first) = stopped.first().copied() {
+        // Two lists of steps for one failed node would both be followed.
+        let are_all_failed = stopped.iter().all(|node| node.is_failed);
+        let finding =
+            if are_all_failed { finding.with_repair_by("node_failed", Some(first)) } else { finding };
         return finding.with_nodes(role::REPLICA, stopped).in_situation("replica_does_not_run");
     }
 

@@ -91,6 +91,7 @@ fn compare_slot_counts(context: &Context<'_>) -> Option<Finding> {
     let finding = Finding::new(Subject::nodes(fewest), headline)
         .with_details(details)
         .in_situation("different_slot_counts")
+        .with_repair_by("slot_maps_disagree", None)
         .with_map("assigned_slots", viewers.iter().map(|(slots, nodes)| (slots, EvidenceValue::list(nodes))));
     Some(finding)
 }

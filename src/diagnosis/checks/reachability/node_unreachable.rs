@@ -121,6 +121,10 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
         finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
     }
+    // Starting the owner at once can delete the keys that the steps for its slots rescue first.
+    if signs.is_uncovered {
+        finding = finding.with_repair_by("slots_uncovered", Some(member));
+    }
     if signs.is_lost && signs.is_uncovered {
         finding.caused_by = Some("slots_uncovered");
     }

@@ -16,6 +16,12 @@ use rce_cluster::model::impact::Effect;
 /// The situation in which nodes have a different slot map because they are cut off from the owner.
 const CUT_OFF_FROM_THE_OWNER: &str = "cut_off_from_the_owner";
 
+/// The situation in which only a few nodes know an owner of the slots.
+const UNASSIGNED_ON_MOST_NODES: &str = "unassigned_on_most_nodes";
+
+/// The situation in which the owner of slots no longer lists them, and its peers still do.
+const DELETED_ON_THE_OWNER: &str = "deleted_on_the_owner";
+
 pub static CHECK: Check = check! {
     code: "slot_maps_disagree",
     severity: Severity::P2,
@@ -111,9 +117,9 @@ fn build_finding(
     let has_deleted_its_slots =
         deviating.iter().any(|member| owners.iter().any(|owner| owner.id == member.id));
     let situation = if owners.is_empty() {
-        "unassigned_on_most_nodes"
+        UNASSIGNED_ON_MOST_NODES
     } else if has_deleted_its_slots {
-        "deleted_on_the_owner"
+        DELETED_ON_THE_OWNER
     } else {
         CUT_OFF_FROM_THE_OWNER
     };
@@ -131,7 +137,12 @@ fn build_finding(
         .with_evidence("owners_by_most", usual)
         .with_evidence("owners_by_these", different)
         .with_evidence("agreeing_nodes", Count(agreeing as u64));
-    explain_by_import(context, &deviating, &slots, finding)
+
+    let finding = explain_by_import(context, &deviating, &slots, finding);
+    if [UNASSIGNED_ON_MOST_NODES, DELETED_ON_THE_OWNER].contains(&finding.situation) {
+        return finding.with_repair_by("slots_uncovered", None);
+    }
+    finding
 }
 
 /// Slots that have different owners in two tables, or an owner in only one of them.
