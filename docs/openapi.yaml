@@ -190,7 +190,7 @@ components:
         impact: { anyOf: [{ $ref: "#/components/schemas/Impact" }, { type: "null" }], description: Trouble that it causes for clients; only findings about slots have it. }
         evidence: { type: object, description: Observed values by name. }
         situation: { type: [string, "null"], description: "The section of the runbook that describes the case; null if the runbook has the same steps for all findings." }
-        cause: { type: [string, "null"], description: "The check whose steps come first. This finding has none then. It can be its own check, if another finding has the steps for several nodes." }
+        cause: { type: [string, "null"], description: "The check of the root cause, whose steps come first. This finding has none then. It can be its own check, if another finding has the steps for several nodes." }
         steps: { type: array, items: { $ref: "#/components/schemas/Step" }, description: "What to do, in this order." }
         commands: { type: array, items: { type: string }, description: The commands of all steps. }
         last_resort: { anyOf: [{ $ref: "#/components/schemas/LastResort" }, { type: "null" }], description: "The way out if a node or volume is gone permanently. It is no part of steps and commands." }

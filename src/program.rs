@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::FromArgMatches;
+use clap::parser::ValueSource;
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::{AnalysisSettings, PollResult};
 use rce_cluster::model::address::Address;
@@ -43,16 +44,22 @@ const EXPORTED: [(&str, &str); 8] = [
 
 /// Runs the command that the arguments of the process name.
 pub fn main() -> ExitCode {
-    let mut cli =
-        match Cli::definition().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
-            Ok(cli) => cli,
-            // `--help` and `--version` are errors for clap too.
-            Err(error) => return print_usage(error),
-        };
+    let matches = match Cli::definition().try_get_matches() {
+        Ok(matches) => matches,
+        // `--help` and `--version` are errors for clap too.
+        Err(error) => return print_usage(error),
+    };
+    let mut cli = match Cli::from_arg_matches(&matches) {
+        Ok(cli) => cli,
+        Err(error) => return print_usage(error),
+    };
 
-    // `check -` is short for `check --from -`.
     if let Some(Subcommand::Check(check)) = &mut cli.command {
+        // `check -` is short for `check --from -`.
         check.from.extend(check.seeds.seeds.extract_if(.., |seed| seed == "-").map(Into::into));
+
+        let source = matches.subcommand().and_then(|(_, flags)| flags.value_source("format"));
+        check.format = run::check::choose_format(check, source == Some(ValueSource::CommandLine));
     }
 
     match &cli.command {
@@ -297,6 +304,7 @@ fn check_recorded(
 fn report_paste(paste: &PasteResult, check: &CheckArguments, web: &config::Web) -> ExitCode {
     let options = run::check::choose_text_options(web, false);
     let text = match check.format {
+        ReportFormat::Brief => run::check::choose_brief_options(options.clone()).render_paste(paste),
         ReportFormat::Text => check_report::render_paste_text(paste, &options),
         ReportFormat::Json => output::format_json(&check_report::render_paste_json(paste)),
     };
@@ -306,6 +314,7 @@ fn report_paste(paste: &PasteResult, check: &CheckArguments, web: &config::Web) 
 fn report(results: &[PollResult], check: &CheckArguments, web: &config::Web) -> ExitCode {
     let options = run::check::choose_text_options(web, check.from.is_empty());
     let text = match check.format {
+        ReportFormat::Brief => run::check::choose_brief_options(options.clone()).render(results.iter()),
         ReportFormat::Text => options.render(results.iter()),
         ReportFormat::Json => output::format_json(&check_report::render_json(results.iter())),
     };

@@ -2,7 +2,9 @@
 
 use redis_cluster_exporter::paste::{PastedText, judge_texts};
 use redis_cluster_exporter::poll_result::AnalysisSettings;
-use redis_cluster_exporter::status::check_report::{TextOptions, render_paste_json, render_paste_text};
+use redis_cluster_exporter::status::check_report::{
+    BriefOptions, TextOptions, render_paste_json, render_paste_text,
+};
 
 /// Judges the bytes as pasted text, and renders both reports.
 pub fn paste(bytes: &[u8]) {
@@ -15,7 +17,8 @@ pub fn paste(bytes: &[u8]) {
         ranges.all(|lines| 0 < lines.first && lines.first <= lines.last && lines.last <= bytes.len()),
         "{paste:?}"
     );
-    let report = render_paste_text(&paste, &TextOptions::default());
+    let brief = BriefOptions { text: TextOptions::default(), width: 80, wraps_verdict: true };
+    let report = render_paste_text(&paste, &brief.text) + &brief.render_paste(&paste);
     assert!(!report.contains(|c: char| c.is_control() && c != '\n'), "control character: {report:?}");
     let json = render_paste_json(&paste);
     for finding in json["clusters"][0]["findings"].as_array().expect("a list") {

@@ -10,6 +10,7 @@ mod usage_error;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, Command, CommandFactory, Parser};
 
 pub use completions::{CompletedShell, write_completions};
@@ -58,7 +59,7 @@ pub enum Subcommand {
     /// Validate the configuration, or convert that of redis_exporter
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Query a cluster once and print its problems
+    /// Query a cluster once and print its shards, its problems and what to do first
     ///
     /// The exit code is 0 without problems, 1 if all problems have priority
     /// P2 or P3, and 2 if a problem has priority P1. It is 3 if the result is unknown, and 4 if a flag, the configuration or
@@ -107,9 +108,13 @@ pub struct CheckArguments {
     /// Seeds of the cluster to check. Without seeds, the configured clusters are checked.
     #[command(flatten)]
     pub seeds: SeedArguments,
-    /// Output format of the report
-    #[arg(long, value_enum, default_value = "text")]
+    /// Output format of the report [default: brief on a terminal, else text]
+    #[arg(long, value_parser = parse_check_format(), default_value = "text", hide_default_value = true)]
     pub format: ReportFormat,
+    /// Print the whole report, also on a terminal: the steps of all problems, the evidence, and the checks without a result
+    #[arg(long, short)]
+    #[doc(hidden)]
+    pub verbose: bool,
     /// What to check instead of live nodes: a file with CLUSTER NODES, CLUSTER INFO, INFO, a nodes.conf or the output of
     /// `redis-cli --cluster check`; a folder of such files; `-` for standard input; or a capture. Can be repeated; give captures
     /// oldest first
@@ -124,6 +129,25 @@ pub enum ReportFormat {
     Text,
     /// JSON.
     Json,
+    /// Plain text for one screen. Only `check` has it.
+    #[doc(hidden)]
+    #[value(skip)]
+    Brief,
+}
+
+fn parse_check_format() -> impl TypedValueParser<Value = ReportFormat> {
+    let formats = [
+        PossibleValue::new("brief")
+            .help("One screen: the verdict, the shards, and the steps of the most urgent problem"),
+        PossibleValue::new("text").help("The whole report as plain text"),
+        PossibleValue::new("json").help("The whole report as JSON"),
+    ];
+
+    PossibleValuesParser::new(formats).map(|name| match name.as_str() {
+        "brief" => ReportFormat::Brief,
+        "json" => ReportFormat::Json,
+        _ => ReportFormat::Text,
+    })
 }
 
 /// Arguments of the command `capture`.

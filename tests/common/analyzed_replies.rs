@@ -46,8 +46,11 @@ pub(crate) fn exposition_of(replies: &[Replies]) -> String {
     let json = check_report::render_json(std::iter::once(&*result)).to_string();
     let codes = result.check_results.iter().filter(|check_result| !check_result.state.findings().is_empty());
     let text = check_report::render_text(std::iter::once(&*result));
+    let options = check_report::BriefOptions { text: Default::default(), width: 80, wraps_verdict: true };
+    let brief = options.render(std::iter::once(&*result));
     for code in codes.map(|check_result| check_result.check.code) {
         assert!(text.contains(code) && json.contains(code), "{code} is in no report");
+        assert!(brief.contains(code) || result.view.members.is_empty(), "{code} is missing: {brief}");
     }
     let text = exposition(&result);
     assert!(text == exposition(&result), "two encodings of one result differ");

@@ -25,6 +25,16 @@ pub(crate) fn golden(path: &str, actual: &str) {
     }
 }
 
+/// The same for the output below a command in a document. The output ends with its block of code.
+pub(crate) fn golden_output(path: &str, command: &str, output: &str) {
+    let page = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
+    let prompt = format!("$ {command}\n");
+    let (before, rest) = page.split_once(&prompt).unwrap_or_else(|| panic!("{path} lacks {prompt}"));
+    let (_, after) = rest.split_once("```\n").unwrap();
+
+    golden(path, &format!("{before}{prompt}{output}```\n{after}"));
+}
+
 /// The first differing lines and the two before them: `-` is the file, `+` the new text.
 fn difference(expected: &str, actual: &str) -> Option<String> {
     if expected == actual {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use crate::cli::{CheckArguments, ReportFormat};
 use crate::run::known_names::fetch_names;
 use crate::run::output::print_error;
 use crate::storage::StateFile;
@@ -20,7 +21,7 @@ use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
-use rce_output::status::check_report::TextOptions;
+use rce_output::status::check_report::{BriefOptions, TextOptions};
 use rce_polling::capture::{self, CaptureError};
 use rce_polling::config::{Cluster, Config, Web, web_config};
 use rce_polling::poll::{Poller, PollerContext};
@@ -35,6 +36,9 @@ const MAX_KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(120);
 const MAX_KEY_COUNTS: u32 = 2;
 /// Seconds for which no key of an open slot must move.
 const MIGRATION_WATCH_SECONDS: f64 = 30.0;
+
+/// The width of the brief report if neither a terminal nor `COLUMNS` has one.
+const DEFAULT_COLUMNS: usize = 100;
 
 /// Runs all checks on every configured cluster. Polls twice, one interval apart, because rates and some findings need two
 /// polls. All keys are counted in between, and once more if some are orphaned.
@@ -238,4 +242,29 @@ pub fn choose_text_options(web: &Web, is_live: bool) -> TextOptions {
         None => String::new(),
     };
     TextOptions { has_colours, is_live, exporter_url }
+}
+
+/// Chooses the format of the report. `is_given`: whether the command line has `--format`. Without it, a terminal gets the brief form.
+#[doc(hidden)]
+pub fn choose_format(check: &CheckArguments, is_given: bool) -> ReportFormat {
+    match check.format {
+        ReportFormat::Json => ReportFormat::Json,
+        _ if check.verbose => ReportFormat::Text,
+        _ if !is_given && std::io::stdout().is_terminal() => ReportFormat::Brief,
+        format => format,
+    }
+}
+
+/// Chooses the width of the brief report: that of the terminal, else that in `COLUMNS`.
+#[doc(hidden)]
+pub fn choose_brief_options(text: TextOptions) -> BriefOptions {
+    let of_terminal = rustix::termios::tcgetwinsize(std::io::stdout()).ok().map(|size| size.ws_col);
+    let of_variable = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse::<u16>().ok());
+    let columns = [of_terminal, of_variable].into_iter().flatten().find(|columns| *columns > 0);
+
+    BriefOptions {
+        text,
+        width: columns.map_or(DEFAULT_COLUMNS, usize::from),
+        wraps_verdict: std::io::stdout().is_terminal(),
+    }
 }

@@ -66,7 +66,9 @@ pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, M
 
     let answers = answer_for_clusters(&results, &names)?;
     let texts = answers.iter().map(|(result, answer)| match command.format {
-        ReportFormat::Text => stop_answer::render_text_with_names(&result.cluster, answer, &result.view),
+        ReportFormat::Text | ReportFormat::Brief => {
+            stop_answer::render_text_with_names(&result.cluster, answer, &result.view)
+        }
         ReportFormat::Json => {
             let polled_at = Some(result.view.wall_time().as_seconds());
             output::format_json(&stop_answer::render_json(&result.cluster, answer, polled_at))
@@ -137,7 +139,7 @@ pub async fn ask_exporter(
     let names = names.chain(command.zones.iter().map(|zone| ("zone", zone)));
     let query: Vec<String> = names.map(|(key, value)| format!("{key}={}", encode(value))).collect();
     let accept = match command.format {
-        ReportFormat::Text => "text/plain",
+        ReportFormat::Text | ReportFormat::Brief => "text/plain",
         ReportFormat::Json => "application/json",
     };
 
@@ -234,7 +236,7 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
 
 fn render(plans: &[(&PollResult, RestartPlan)], command: &PlanRestart) -> String {
     let texts = plans.iter().map(|(result, plan)| match command.format {
-        ReportFormat::Text => render_for_person(result, plan.clone(), command.watch),
+        ReportFormat::Text | ReportFormat::Brief => render_for_person(result, plan.clone(), command.watch),
         ReportFormat::Json => {
             let plan = name_nodes_in_plan(plan.clone(), &result.view, Reader::Program);
             output::format_json(&restart_report::render_json_with_names(&result.cluster, &plan, &result.view))

@@ -121,11 +121,13 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
 
 fn print_plans(plans: &[(PollResult, PlanResult)], format: ReportFormat) -> Output {
     let texts = plans.iter().map(|(result, plan)| match (plan, format) {
-        (Ok(plan), ReportFormat::Text) => {
+        (Ok(plan), ReportFormat::Text | ReportFormat::Brief) => {
             move_plan::render_text_with_names(&result.cluster, plan, &result.view)
         }
         (Ok(plan), ReportFormat::Json) => format_json(&move_plan::render_json(&result.cluster, plan)),
-        (Err(reason), ReportFormat::Text) => format!("{}: no plan: {reason}\n", result.cluster),
+        (Err(reason), ReportFormat::Text | ReportFormat::Brief) => {
+            format!("{}: no plan: {reason}\n", result.cluster)
+        }
         (Err(reason), ReportFormat::Json) => {
             format_json(&move_plan::render_missing_plan(&result.cluster, reason))
         }

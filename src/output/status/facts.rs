@@ -7,6 +7,8 @@ pub(super) mod impact;
 pub(super) mod node_facts;
 pub(super) mod open_migrations;
 pub(super) mod paths;
+pub(super) mod problems;
+pub(super) mod seeds;
 pub(super) mod shard_row;
 pub(super) mod shards;
 pub(super) mod text;

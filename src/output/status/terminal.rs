@@ -1,5 +1,6 @@
 //! The output of commands as text.
 
+pub(super) mod brief;
 pub(super) mod check_report;
 mod lines;
 pub(super) mod markdown;

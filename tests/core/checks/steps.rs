@@ -4,6 +4,7 @@ mod already_so;
 mod calculated_settings;
 mod command_lines;
 mod failed_starts;
+mod consequences;
 mod first_steps;
 mod followed_lists;
 mod former_owners;

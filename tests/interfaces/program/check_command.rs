@@ -198,34 +198,6 @@ fn text_reports_are_up_to_date() {
     }
 }
 
-/// What the manual shows below a command, up to an ellipsis; line breaks become spaces.
-fn shown_below(command: &str) -> Vec<String> {
-    let pages = [include_str!("../../../docs/on-call.md"), include_str!("../../../docs/get-started.md")];
-    let blocks = pages.into_iter().flat_map(|page| page.split("```console\n").skip(1));
-    let blocks = blocks.map(|block| block.split("```").next().unwrap());
-    let outputs = blocks.filter_map(|block| Some(block.split_once(&format!("$ {command}\n"))?.1));
-    outputs.map(|text| words(text.split(['$', '…']).next().unwrap())).collect()
-}
-
-fn words(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-#[test]
-fn documents_show_the_output_of_check() {
-    let printed = |name| {
-        let text = check_from(&[&captures::state("redis-7.0.15", name).dir], &[]).out;
-        // The manual uses other addresses than the recorded nodes.
-        words(&text.replace("10.99.0.11:22400", "10.0.0.1:6379").replace("10.99.0.14:22400", "10.0.0.4:6379"))
-    };
-    let shown = shown_below("redis-cluster-exporter check 10.0.0.1:6379");
-    let [split, healthy] = &shown[..] else { panic!("{shown:#?}") };
-    assert!(!healthy.is_empty() && printed("healthy").starts_with(healthy), "{healthy}");
-    // A single recorded poll has no duration.
-    let split = split.replace(", seen since this command started", "");
-    assert!(split.len() > 200 && printed("split_brain_active").starts_with(&split), "{split}");
-}
-
 #[test]
 fn two_captures_are_processed_as_two_polls() {
     let state = |name: &str| captures::state("redis-8.6.3", name).dir;

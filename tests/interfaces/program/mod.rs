@@ -1,6 +1,8 @@
 //! Tests of the command line, the configuration and the log.
 
+mod brief_report;
 mod check_command;
+mod check_on_terminal;
 mod command_line;
 mod config;
 mod export;

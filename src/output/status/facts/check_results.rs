@@ -13,8 +13,12 @@ pub(in crate::status) struct ReportedFinding<'a> {
     pub(in crate::status) check_result: &'a CheckResult,
     pub(in crate::status) finding: &'a Finding,
     pub(in crate::status) since: MonotonicTime,
-    /// The check whose steps come first: those of this finding are left out then.
+    /// The check of its root cause, whose steps come first: those of this finding are left out then.
     pub(in crate::status) cause: Option<&'static str>,
+    /// The finding whose steps come first: its root cause, or itself.
+    pub(in crate::status) root: &'a Finding,
+    /// Whether another finding explains it. If not, it has a `cause` only while its steps must wait for those of that check.
+    pub(in crate::status) is_consequence: bool,
     pub(in crate::status) steps: Vec<MarkedStep>,
     pub(in crate::status) last_resort: Option<LastResort>,
 }
@@ -30,7 +34,10 @@ pub(in crate::status) fn findings_by_severity(
     for check_result in result.check_results.iter().sorted_by_cached_key(|it| it.position()) {
         for (index, finding) in check_result.state.findings().iter().enumerate() {
             let since = check_result.since.get(index).copied().unwrap_or(result.view.polled_at);
-            let cause = causes.find_replacement(check_result, finding).map(|cause| cause.check.code);
+            let (root_result, root) = causes.find_root(check_result, finding);
+            let cause = (!std::ptr::eq(root, finding)).then_some(root_result.check.code);
+            let is_consequence = causes.find_explanation(check_result, finding).is_some();
+
             let (steps, last_resort) = match cause {
                 Some(_) => (Vec::new(), None),
                 None => (
@@ -38,7 +45,16 @@ pub(in crate::status) fn findings_by_severity(
                     causes.find_last_resort_for(reader, check_result, finding),
                 ),
             };
-            findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
+            findings.push(ReportedFinding {
+                check_result,
+                finding,
+                since,
+                cause,
+                root,
+                is_consequence,
+                steps,
+                last_resort,
+            });
         }
     }
 

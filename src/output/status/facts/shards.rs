@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::Severity;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 
 /// Number of shard colours, used in rotation: CSS classes `s0`, `s1`, …
@@ -44,4 +46,23 @@ pub(in crate::status) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
 
     shards.sort_by_cached_key(|shard| (shard.slots.iter().next().unwrap_or(SLOT_COUNT), shard.name.clone()));
     shards
+}
+
+/// Returns the worst severity of each broken shard: one with a finding of at least the `lowest` severity, or with a node that does
+/// not reply.
+pub(in crate::status) fn find_severities(result: &PollResult, lowest: Severity) -> BTreeMap<&str, Severity> {
+    let silent = result.view.members.iter().filter(|member| !member.is_up() && !result.view.is_pasted);
+    let mut severities: BTreeMap<&str, Severity> =
+        silent.map(|member| (&*member.shard, Severity::P2)).collect();
+
+    for check_result in result.check_results.iter().filter(|it| it.severity <= lowest) {
+        for finding in check_result.state.findings() {
+            let members = finding.subject.nodes.iter().filter_map(|label| result.view.member_by_label(label));
+            for shard in members.map(|member| &*member.shard).chain(finding.subject.shard.as_deref()) {
+                let worst = severities.entry(shard).or_insert(check_result.severity);
+                *worst = check_result.severity.min(*worst);
+            }
+        }
+    }
+    severities
 }

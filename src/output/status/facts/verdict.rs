@@ -3,7 +3,7 @@
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::{CheckState, Severity};
-use rce_diagnosis::checks::RequiredReplies;
+use rce_diagnosis::checks::{CheckResult, RequiredReplies};
 
 /// The verdict on a whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,9 +66,13 @@ fn decide_verdict(result: &PollResult, is_inconclusive: bool) -> Verdict {
 
 /// Whether every applicable check that needs replies from a majority of the voting primaries is unknown.
 fn is_majority_missing(result: &PollResult) -> bool {
-    let results = result.check_results.iter();
-    let mut need_majority = results.filter(|it| it.check.required_replies == RequiredReplies::Majority);
-    need_majority.all(|it| matches!(it.state, CheckState::Unknown(_) | CheckState::NotApplicable(_)))
+    list_majority_checks(result)
+        .all(|it| matches!(it.state, CheckState::Unknown(_) | CheckState::NotApplicable(_)))
+}
+
+/// The results of the checks that need replies from a majority of the voting primaries.
+pub(in crate::status) fn list_majority_checks(result: &PollResult) -> impl Iterator<Item = &CheckResult> {
+    result.check_results.iter().filter(|it| it.check.required_replies == RequiredReplies::Majority)
 }
 
 /// Returns the worst of several verdicts; unknown if there is none.

@@ -71,7 +71,7 @@ pub(super) fn evidence_to_json(finding: &Finding) -> Map<String, Json> {
 }
 
 fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
-    let ReportedFinding { check_result, finding, since, cause, steps, last_resort } = reported;
+    let ReportedFinding { check_result, finding, since, cause, steps, last_resort, .. } = reported;
     let commands: Vec<&str> =
         steps.iter().flat_map(|it| list_commands(&it.step)).map(|it| &*it.line).collect();
     let steps: Vec<Json> = steps.iter().map(step_to_json).collect();

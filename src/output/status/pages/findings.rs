@@ -17,7 +17,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
 use rce_cluster::model::operator::Operator;
 use rce_cluster::model::plural::format_count;
-use rce_cluster::model::time::{Now, WallTime};
+use rce_cluster::model::time::Now;
 use rce_cluster::parse::client_list::RedirectedClients;
 use rce_cluster::parse::slow_log::SlowCommand;
 use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep, RootCause, ShellCommand, has_commands};
@@ -181,7 +181,8 @@ impl FindingsSection<'_> {
     fn render_steps(&self, check_result: &CheckResult, n: usize) -> Markup {
         let findings = check_result.state.findings();
         let finding = &findings[n];
-        if let Some(cause) = self.causes.find_replacement(check_result, finding) {
+        if self.causes.find_replacement(check_result, finding).is_some() {
+            let (cause, _) = self.causes.find_root(check_result, finding);
             let code = cause.check.code;
             return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
         }
@@ -270,7 +271,6 @@ fn render_value(evidence: &EvidenceValue) -> Markup {
                 }
             }
         }
-        EvidenceValue::Time(at) => html! { (WallTime::from_seconds(*at).to_rfc3339()) },
         other => {
             let text = other.to_string();
             html! { bdi { (if text.is_empty() { "none".into() } else { truncate(&text) }) } }

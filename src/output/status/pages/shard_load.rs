@@ -7,9 +7,8 @@ mod marks;
 use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, truncate};
-use super::shards::find_severities;
 use crate::status::facts::shard_row::{ShardRow, list_rows};
-use crate::status::facts::shards::Shard;
+use crate::status::facts::shards::{Shard, find_severities};
 use crate::status::facts::verdict::Verdict;
 use chart::Chart;
 use marks::Marks;
@@ -44,7 +43,7 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
         return html! {};
     }
 
-    let severities = find_severities(result);
+    let severities = find_severities(result, Severity::P2);
     let find_severity = |row: &ShardRow<'_>| severities.get(&*row.shard.name).copied();
     let is_large = rows.len() > MAX_PLAIN_ROWS;
     if is_large {

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, render_table_head, truncate};
-use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts};
-use crate::status::facts::shards::Shard;
+use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts, format_bus_rate};
+use crate::status::facts::shards::{Shard, find_severities};
 use crate::status::facts::verdict::Verdict;
 use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
 use rce_analysis::poll_result::PollResult;
@@ -33,7 +33,7 @@ const COLUMNS: [&str; 8] =
 /// Renders the section.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     let table = NodeRows { result, checks: checks_by_node(result), simulation: StopSimulation::new(result) };
-    let severities = find_severities(result);
+    let severities = find_severities(result, Severity::P2);
     let mut shards: Vec<&Shard> = shards.iter().collect();
     shards.sort_by_key(|shard| severities.get(&*shard.name).copied().unwrap_or(Severity::P3));
 
@@ -48,7 +48,7 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
             p.quiet {
                 "Memory: used of maxmemory, or of the host's memory if maxmemory is not set. Bus messages: sent per second; \
                  at this cluster size and node timeout a healthy node sends at most "
-                (format_rate(result.view.max_bus_message_rate(result.view.node_timeout()))) "."
+                (format_bus_rate(result.view.max_bus_message_rate(result.view.node_timeout()))) "."
             }
             @if !unfolded.is_empty() { (table.render(unfolded)) }
             @for shard in folded {
@@ -59,24 +59,6 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
             }
         }
     }
-}
-
-/// Returns the worst severity of each broken shard: one with a P1 or P2 finding, or with a node that does not reply.
-pub(super) fn find_severities(result: &PollResult) -> BTreeMap<&str, Severity> {
-    let silent = result.view.members.iter().filter(|member| !member.is_up());
-    let mut severities: BTreeMap<&str, Severity> =
-        silent.map(|member| (&*member.shard, Severity::P2)).collect();
-
-    for check_result in result.check_results.iter().filter(|it| it.severity != Severity::P3) {
-        for finding in check_result.state.findings() {
-            let members = finding.subject.nodes.iter().filter_map(|label| result.view.member_by_label(label));
-            for shard in members.map(|member| &*member.shard).chain(finding.subject.shard.as_deref()) {
-                let worst = severities.entry(shard).or_insert(check_result.severity);
-                *worst = check_result.severity.min(*worst);
-            }
-        }
-    }
-    severities
 }
 
 /// What the rows of all nodes need.
@@ -174,7 +156,7 @@ fn render_node(facts: &NodeFacts<'_>, codes: Option<&Vec<&'static str>>, stop: &
             td { (render_memory(facts)) }
             td { (facts.response_seconds.map_or_else(|| render_missing(facts), |response| html! { (format_response_time(response)) })) }
             td { (render_replication(facts)) }
-            td { (facts.bus_messages_per_second.map_or_else(|| render_missing(facts), |sent| html! { (format_rate(sent)) })) }
+            td { (facts.bus_messages_per_second.map_or_else(|| render_missing(facts), |sent| html! { (format_bus_rate(sent)) })) }
         }
     }
 }
@@ -247,10 +229,6 @@ fn render_link_state(link: &PrimaryLink) -> Markup {
             (false, false, None) => span.bad { "link down" },
         }
     }
-}
-
-fn format_rate(per_second: f64) -> String {
-    format!("{per_second:.1}/s")
 }
 
 /// The answer for one node in a few words.

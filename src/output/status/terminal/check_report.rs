@@ -10,6 +10,10 @@ use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
 };
 use crate::status::facts::grouping::group_by_key;
+use crate::status::facts::problems::{
+    MAX_NODES, describe_consequences, group_findings, list_problems, list_summaries,
+};
+use crate::status::facts::seeds::{are_seeds_unreachable, list_seed_advice};
 use crate::status::facts::text::{format_covered_slots, write_to_string};
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use crate::status::facts::{impact, open_migrations};
@@ -23,11 +27,18 @@ use rce_diagnosis::advice::{self, MarkedStep, Reader, ShellCommand};
 use rce_diagnosis::checks::{CheckResult, Note};
 
 /// Parameters of the ANSI sequences for summaries and for commands.
-const BOLD: &str = "1";
-const CYAN: &str = "36";
+pub(super) const BOLD: &str = "1";
+pub(super) const CYAN: &str = "36";
 
-/// Maximum number of further nodes that are named for a finding.
-const MAX_NODES: usize = 12;
+/// Stands between the parts of the first line.
+pub(super) const PART_GAP: &str = "   ";
+
+/// Follows the steps of a problem that has other steps for its other nodes.
+pub(super) const STEPS_OF_FIRST_NODE: &str =
+    "These steps are for the first node; --format json has those for each.";
+
+/// Precedes the text of a last resort.
+pub(super) const LAST_RESORT: &str = "Last resort, not a next step:";
 
 /// What the text depends on besides the results.
 #[derive(Clone, Debug, Default)]
@@ -50,13 +61,25 @@ impl TextOptions {
         self.paint(style_of(verdict), verdict.as_str())
     }
 
-    fn paint(&self, style: &str, text: &str) -> String {
+    /// Returns the priority and the code of a check, such as `P1 split_brain`.
+    pub(super) fn paint_check(&self, check_result: &CheckResult) -> String {
+        let title = format!("{} {}", check_result.severity.as_str(), check_result.check.code);
+        self.paint(style_of(Verdict::Firing(check_result.severity)), &title)
+    }
+
+    /// Returns the summary of a finding, with the headline in bold.
+    pub(super) fn paint_summary(&self, finding: &Finding) -> String {
+        let details = replace_control_characters(finding.details());
+        format!("{} {details}", self.paint(BOLD, &finding.headline)).trim_end().to_owned()
+    }
+
+    pub(super) fn paint(&self, style: &str, text: &str) -> String {
         let text = replace_control_characters(text);
         if self.has_colours { format!("\x1b[{style}m{text}\x1b[0m") } else { text.into_owned() }
     }
 }
 
-fn style_of(verdict: Verdict) -> &'static str {
+pub(super) fn style_of(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Firing(Severity::P1) => "1;31",
         Verdict::Firing(Severity::P2) => "1;33",
@@ -71,21 +94,30 @@ pub fn render_text<'a>(results: impl Iterator<Item = &'a PollResult>) -> String 
     TextOptions::default().render(results)
 }
 
+/// Returns the parts of the first line: the verdict, what clients notice, and the reachable nodes and covered slots.
+pub(super) fn list_verdict_parts(result: &PollResult, options: &TextOptions) -> Vec<String> {
+    let view = &result.view;
+    let mut parts = vec![format!("{}: {}", result.cluster, options.paint_verdict(compute_verdict(result)))];
+
+    if let Some(impact) = impact::format_impact(result) {
+        parts.push(format!("{}.", replace_control_characters(&impact)));
+    }
+
+    let nodes = format_count(view.members.len().max(view.failed_seeds.len()), "node");
+    let slots = format_covered_slots(result)
+        .map_or("slot coverage unknown".to_owned(), |slots| slots + " slots covered");
+    parts.push(format!("{} of {nodes} reachable, {slots}", view.count_reachable()));
+    parts
+}
+
 fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
     let view = &result.view;
-    let verdict = compute_verdict(result);
-    writeln!(
-        out,
-        "{}: {}   {}{} of {} reachable, {}",
-        result.cluster,
-        options.paint_verdict(verdict),
-        impact::format_impact(result)
-            .map_or_else(String::new, |it| format!("{}.   ", replace_control_characters(&it))),
-        view.count_reachable(),
-        format_count(view.members.len().max(view.failed_seeds.len()), "node"),
-        format_covered_slots(result)
-            .map_or("slot coverage unknown".to_owned(), |slots| slots + " slots covered")
-    )?;
+    writeln!(out, "{}", list_verdict_parts(result, options).join(PART_GAP))?;
+
+    if are_seeds_unreachable(result) {
+        return write_unreachable_seeds(out, result, options);
+    }
+
     if let Some(reshard) = open_migrations::format_running_reshard(result) {
         writeln!(out, "\n{}", options.paint(BOLD, &reshard))?;
     }
@@ -114,12 +146,34 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     writeln!(out)
 }
 
+/// Writes one message for a cluster of which no node is known. The consequences, the evidence and the note would only repeat it.
+fn write_unreachable_seeds(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
+    for problem in list_problems(result) {
+        let first = &problem.findings[0];
+        writeln!(out, "\n{}", options.paint_check(first.check_result))?;
+        writeln!(out, "  {}", options.paint_summary(first.finding))?;
+        for advice in list_seed_advice(&result.view) {
+            write_line(out, &format!("  {advice}"))?;
+        }
+
+        write_steps(out, &first.steps, 1.., options)?;
+        if let Some(consequences) = describe_consequences(&problem.consequences) {
+            writeln!(out, "  {consequences}")?;
+        }
+        writeln!(out, "  runbook: {}/runbooks/{}", options.exporter_url, first.check_result.check.code)?;
+    }
+    writeln!(out)
+}
+
 pub(super) fn write_all_findings(
     out: &mut String,
     result: &PollResult,
     options: &TextOptions,
 ) -> std::fmt::Result {
-    let groups = group_findings(result);
+    let mut findings = findings_by_severity(result, Reader::Person);
+    findings.retain(|reported| reported.finding.group.is_none() || reported.cause.is_none());
+
+    let groups = group_findings(findings, &result.view);
     let has_commands = groups.iter().any(|group| advice::has_commands(&group[0].steps));
     if has_commands && let Some(login) = result.view.operator.describe_login() {
         writeln!(out, "\n{login}")?;
@@ -154,33 +208,6 @@ pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> s
     }
 }
 
-/// Groups the findings that differ only in their node and in numbers. A P1 with steps of its own stays alone.
-fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
-    let mut findings = findings_by_severity(result, Reader::Person);
-    findings.retain(|reported| reported.finding.group.is_none() || reported.cause.is_none());
-    findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
-
-    let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
-        let ReportedFinding { check_result, finding, cause, .. } = reported;
-        let (mut words, node) = split_off_node(finding, &result.view);
-        words.retain(|c| !c.is_ascii_digit());
-        let is_urgent =
-            cause.is_none() && (check_result.severity == Severity::P1 || finding.guards_last_copy);
-        let alone = (is_urgent || finding.carries_group || node.is_empty()).then_some(index);
-        ((check_result.check.code, finding.situation, cause, words, alone), reported)
-    });
-    group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
-}
-
-/// Returns a summary without the first node of its subject, and the label of that node. A shard stands in for missing nodes.
-fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
-    let subject = &finding.subject;
-    let node = subject.nodes.first().or(subject.shard.as_ref()).map_or("", |label| label);
-    let name = view.member_by_label(node).and_then(|member| view.write_remark(member, ""));
-    let summary = finding.summary.replace(node, "");
-    (name.map_or_else(|| summary.clone(), |name| summary.replacen(&format!(" ({name}"), " (", 1)), node)
-}
-
 /// Writes a group of findings, with steps and evidence of the first.
 fn write_findings(
     out: &mut String,
@@ -188,31 +215,19 @@ fn write_findings(
     result: &PollResult,
     options: &TextOptions,
 ) -> std::fmt::Result {
-    let ReportedFinding { check_result, finding, since, cause, steps, last_resort } = &group[0];
-    let severity = check_result.severity;
+    let ReportedFinding { check_result, finding, since, cause, steps, last_resort, .. } = &group[0];
     let code = check_result.check.code;
     let duration = match result.view.polled_at.seconds_since(*since) {
         age if age <= 0.0 => String::new(),
         _ if options.is_live => ", seen since this command started".to_owned(),
         age => format!(", seen for {}", format_seconds(age)),
     };
-    let title = options.paint(style_of(Verdict::Firing(severity)), &format!("{} {code}", severity.as_str()));
-    writeln!(out, "\n{title}{duration}")?;
+    writeln!(out, "\n{}{duration}", options.paint_check(check_result))?;
 
-    let summaries = group.iter().map(|reported| {
-        let (words, node) = split_off_node(reported.finding, &result.view);
-        (words, (reported.finding, node))
-    });
-    for (_, equal) in group_by_key(summaries) {
-        let (first, _) = equal[0];
-        let details = replace_control_characters(first.details());
-        let line = format!("  {} {details}", options.paint(BOLD, &first.headline));
-        writeln!(out, "{}", line.trim_end())?;
-
-        if equal.len() > 1 {
-            let nodes =
-                join_first(equal[1..].iter().map(|(_, node)| result.view.add_host_names(node)), MAX_NODES);
-            writeln!(out, "  The same for {}.", options.paint(BOLD, &nodes))?;
+    for summary in list_summaries(group, &result.view) {
+        writeln!(out, "  {}", options.paint_summary(summary.finding))?;
+        if let Some(nodes) = &summary.other_nodes {
+            writeln!(out, "  The same for {}.", options.paint(BOLD, nodes))?;
         }
     }
     if let Some(impact) = impact::find_own_impact(result, finding) {
@@ -224,7 +239,7 @@ fn write_findings(
         None => write_steps(out, steps, 1.., options)?,
     }
     if let Some(last_resort) = last_resort {
-        let title = options.paint(BOLD, "Last resort, not a next step:");
+        let title = options.paint(BOLD, LAST_RESORT);
         writeln!(
             out,
             "\n  {title} {}",
@@ -234,7 +249,7 @@ fn write_findings(
         writeln!(out)?;
     }
     if group.iter().any(|other| other.steps != *steps) {
-        writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
+        writeln!(out, "  {STEPS_OF_FIRST_NODE}")?;
     }
 
     if finding.carries_group {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::check_report::{TextOptions, list_by_reason, write_all_findings, write_note};
+use super::check_report::{PART_GAP, TextOptions, list_by_reason, write_all_findings, write_note};
 use super::lines::write_list;
 use crate::status::facts::check_results::unknown_checks;
 use crate::status::facts::grouping::group_by_key;
@@ -23,22 +23,7 @@ const MAX_LISTED: usize = 12;
 pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     write_to_string(|out| {
         let result = &paste.result;
-        let verdict = compute_paste_verdict(paste);
-        let scope = match verdict {
-            _ if !paste.refusals.is_empty() => "a server does not start with a nodes.conf in this text",
-            Verdict::Ok => "no finding in pasted text",
-            Verdict::Firing(Severity::P2 | Severity::P3) if paste.is_inconclusive => {
-                "judged from pasted text that cannot rule out a P1"
-            }
-            _ => "judged from pasted text",
-        };
-        writeln!(
-            out,
-            "{}: {}   {scope}: {}",
-            result.cluster,
-            options.paint_verdict(verdict),
-            replace_control_characters(&describe_views(paste))
-        )?;
+        writeln!(out, "{}", list_paste_verdict_parts(paste, options).join(PART_GAP))?;
 
         write_list(out, "files that a server refuses", list_refusals(paste).into_iter())?;
         write_all_findings(out, result, options)?;
@@ -54,8 +39,27 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     })
 }
 
+/// Returns the parts of the first line: the verdict, and whose replies it rests on.
+pub(super) fn list_paste_verdict_parts(paste: &PasteResult, options: &TextOptions) -> Vec<String> {
+    let verdict = compute_paste_verdict(paste);
+    let scope = match verdict {
+        _ if !paste.refusals.is_empty() => "a server does not start with a nodes.conf in this text",
+        Verdict::Ok => "no finding in pasted text",
+        Verdict::Firing(Severity::P2 | Severity::P3) if paste.is_inconclusive => {
+            "judged from pasted text that cannot rule out a P1"
+        }
+        _ => "judged from pasted text",
+    };
+
+    let views = describe_views(paste);
+    vec![
+        format!("{}: {}", paste.result.cluster, options.paint_verdict(verdict)),
+        format!("{scope}: {}", replace_control_characters(&views)),
+    ]
+}
+
 /// One line for each fault, and one with what to do.
-fn list_refusals(paste: &PasteResult) -> Vec<String> {
+pub(super) fn list_refusals(paste: &PasteResult) -> Vec<String> {
     let mut list = Vec::from_iter(paste.refusals.iter().map(ToString::to_string));
     if !list.is_empty() {
         list.push(REFUSAL_ADVICE.to_owned());

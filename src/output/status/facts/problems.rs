@@ -1,0 +1,124 @@
+//! Joins findings into the problems that a person reads about: equal findings of several nodes are one problem, and a consequence
+//! belongs to its root cause.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+
+use super::check_results::{ReportedFinding, findings_by_severity};
+use super::grouping::group_by_key;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::formats::join_first;
+use rce_diagnosis::advice::Reader;
+
+/// Maximum number of further nodes that are named for a finding.
+pub(in crate::status) const MAX_NODES: usize = 12;
+
+/// A problem that no other one explains.
+pub(in crate::status) struct Problem<'a> {
+    /// Its findings, which differ only in their node and in numbers. There is at least one.
+    pub(in crate::status) findings: Vec<ReportedFinding<'a>>,
+    /// For each finding that it explains, the code of the check.
+    pub(in crate::status) consequences: Vec<&'static str>,
+}
+
+/// A summary that one or more findings have, apart from their node.
+pub(in crate::status) struct Summary<'a> {
+    /// The first of these findings.
+    pub(in crate::status) finding: &'a Finding,
+    /// The nodes of the others, as a list in words.
+    pub(in crate::status) other_nodes: Option<String>,
+    /// How many findings have it.
+    pub(in crate::status) count: usize,
+}
+
+/// Returns the problems, worst first. If the steps of the worst one must wait for those of another, that other one comes first.
+pub(in crate::status) fn list_problems(result: &PollResult) -> Vec<Problem<'_>> {
+    let all = findings_by_severity(result, Reader::Person);
+    let (consequences, causes): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.is_consequence);
+
+    let mut problems = Vec::new();
+    let mut positions = BTreeMap::new();
+    for findings in group_findings(causes, &result.view) {
+        for reported in &findings {
+            positions.insert(std::ptr::from_ref(reported.finding), problems.len());
+        }
+        problems.push(Problem { findings, consequences: Vec::new() });
+    }
+
+    let find_position = |root: &Finding| positions.get(&std::ptr::from_ref(root)).copied();
+    for consequence in consequences {
+        if let Some(position) = find_position(consequence.root) {
+            problems[position].consequences.push(consequence.check_result.check.code);
+        }
+    }
+
+    if let Some(leading) = problems.first().and_then(|worst| find_position(worst.findings[0].root)) {
+        problems[..=leading].rotate_right(1);
+    }
+    problems
+}
+
+/// Names consequences by their checks: `This also causes: node_failed (2), partitioned`. Returns `None` if there are none.
+pub(in crate::status) fn describe_consequences(codes: &[&str]) -> Option<String> {
+    if codes.is_empty() {
+        return None;
+    }
+
+    let by_code = group_by_key(codes.iter().map(|code| (*code, ())));
+    let mut names = by_code.into_iter().map(|(code, findings)| match findings.len() {
+        1 => code.to_owned(),
+        count => format!("{code} ({count})"),
+    });
+    Some(format!("This also causes: {}", names.join(", ")))
+}
+
+/// Groups the findings that differ only in their node and in numbers. A P1 with steps of its own stays alone.
+pub(in crate::status) fn group_findings<'a>(
+    mut findings: Vec<ReportedFinding<'a>>,
+    view: &ClusterView,
+) -> Vec<Vec<ReportedFinding<'a>>> {
+    findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
+
+    let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
+        let ReportedFinding { check_result, finding, cause, .. } = reported;
+        let (mut words, node) = split_off_node(finding, view);
+        words.retain(|c| !c.is_ascii_digit());
+        let is_urgent =
+            cause.is_none() && (check_result.severity == Severity::P1 || finding.guards_last_copy);
+        let alone = (is_urgent || finding.carries_group || node.is_empty()).then_some(index);
+        ((check_result.check.code, finding.situation, cause, words, alone), reported)
+    });
+    group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
+}
+
+/// Returns the different summaries of a group of findings.
+pub(in crate::status) fn list_summaries<'a>(
+    group: &[ReportedFinding<'a>],
+    view: &ClusterView,
+) -> Vec<Summary<'a>> {
+    let keyed = group.iter().map(|reported| {
+        let (words, node) = split_off_node(reported.finding, view);
+        (words, (reported.finding, node))
+    });
+
+    let mut summaries = Vec::new();
+    for (_, equal) in group_by_key(keyed) {
+        let (finding, _) = equal[0];
+        let others = equal[1..].iter().map(|(_, node)| view.add_host_names(node));
+        let other_nodes = (equal.len() > 1).then(|| join_first(others, MAX_NODES));
+        summaries.push(Summary { finding, other_nodes, count: equal.len() });
+    }
+    summaries
+}
+
+/// Returns a summary without the first node of its subject, and the label of that node. A shard stands in for missing nodes.
+fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
+    let subject = &finding.subject;
+    let node = subject.nodes.first().or(subject.shard.as_ref()).map_or("", |label| label);
+    let name = view.member_by_label(node).and_then(|member| view.write_remark(member, ""));
+    let summary = finding.summary.replace(node, "");
+    (name.map_or_else(|| summary.clone(), |name| summary.replacen(&format!(" ({name}"), " (", 1)), node)
+}

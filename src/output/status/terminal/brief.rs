@@ -1,0 +1,156 @@
+//! The report of `check` on one screen: the verdict, the shards, the most urgent problem with all its steps, and the summaries of the
+//! other problems. Its last line says what the whole report adds.
+//!
+//! Each block is a function that adds its lines to a `Screen`, and adds nothing if it has nothing to show.
+
+mod gaps;
+mod node_names;
+mod problems;
+mod screen;
+mod shard_rows;
+mod shard_table;
+
+use std::cmp::Reverse;
+
+use super::check_report::{BOLD, list_verdict_parts};
+use super::paste::{list_paste_verdict_parts, list_refusals};
+use crate::status::facts::open_migrations::{format_migrations, format_running_reshard};
+use crate::status::facts::problems::list_problems;
+use crate::status::facts::seeds::are_seeds_unreachable;
+use crate::status::facts::verdict::{Verdict, compute_verdict};
+use rce_analysis::paste::PasteResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::plural::format_count;
+use rce_diagnosis::checks::MIGRATION_STALLED;
+pub use screen::BriefOptions;
+use screen::Screen;
+
+/// With more clusters than this, only the worst one has a table and summaries.
+const MAX_DETAILED_CLUSTERS: usize = 3;
+
+/// Maximum number of healthy clusters that get a line each.
+const MAX_HEALTHY_CLUSTERS: usize = 10;
+
+/// Maximum number of faults of a `nodes.conf` that are listed.
+const MAX_REFUSALS: usize = 5;
+
+impl BriefOptions {
+    /// Returns the report on clusters. The worst cluster comes first, and only its most urgent problem has steps.
+    pub fn render<'a>(&self, results: impl Iterator<Item = &'a PollResult>) -> String {
+        let mut results = Vec::from_iter(results);
+        results.sort_by_cached_key(|result| Reverse(compute_verdict(result).rank()));
+        let Some((worst, others)) = results.split_first() else { return String::new() };
+
+        let mut screen = Screen::new(self);
+        add_cluster(&mut screen, worst, true);
+
+        if results.len() <= MAX_DETAILED_CLUSTERS {
+            for result in others {
+                add_cluster(&mut screen, result, false);
+            }
+        } else {
+            add_cluster_list(&mut screen, others);
+        }
+
+        screen.finish()
+    }
+
+    /// Returns the report on pasted text.
+    pub fn render_paste(&self, paste: &PasteResult) -> String {
+        let result = &paste.result;
+        let mut screen = Screen::new(self);
+        screen.add_verdict(&list_paste_verdict_parts(paste, &self.text));
+
+        add_refusals(&mut screen, paste);
+        shard_table::add_table(&mut screen, result);
+        problems::add_problems(&mut screen, result, true);
+        gaps::add_notes(&mut screen, result);
+        gaps::add_paste_limits(&mut screen, paste);
+
+        screen.finish()
+    }
+}
+
+fn add_cluster(screen: &mut Screen<'_>, result: &PollResult, has_steps: bool) {
+    screen.begin_block();
+    screen.add_verdict(&list_verdict_parts(result, screen.style()));
+
+    shard_table::add_table(screen, result);
+    add_migrations(screen, result);
+    problems::add_problems(screen, result, has_steps);
+
+    if !are_seeds_unreachable(result) {
+        gaps::add_unknown_checks(screen, result);
+        gaps::add_notes(screen, result);
+    }
+}
+
+/// Lists clusters with their verdict and the headline of their most urgent problem.
+fn add_cluster_list(screen: &mut Screen<'_>, results: &[&PollResult]) {
+    let (healthy, broken): (Vec<&PollResult>, Vec<&PollResult>) =
+        results.iter().partition(|result| compute_verdict(result) == Verdict::Ok);
+
+    screen.begin_block();
+    for result in broken {
+        screen.add_verdict(&list_verdict_parts(result, screen.style()));
+
+        let problems = list_problems(result);
+        if let Some(problem) = problems.first() {
+            problems::add_headline(screen, problem);
+        }
+        screen.omitted.has_evidence |= !problems.is_empty();
+        screen.omitted.has_steps |= !problems.is_empty();
+    }
+
+    if healthy.len() <= MAX_HEALTHY_CLUSTERS {
+        for result in healthy {
+            screen.add_verdict(&list_verdict_parts(result, screen.style()));
+        }
+    } else {
+        let names = join_first(healthy.iter().map(|result| &result.cluster), MAX_HEALTHY_CLUSTERS);
+        screen.add_text("", &format!("{} are ok: {names}", format_count(healthy.len(), "more cluster")));
+    }
+
+    screen.begin_block();
+    screen.add_text("", "--cluster.name NAME shows the shards and the steps of one cluster.");
+}
+
+/// Adds the reshard in progress, or else the open migrations. A problem with a migration has a summary that names it.
+fn add_migrations(screen: &mut Screen<'_>, result: &PollResult) {
+    if let Some(reshard) = format_running_reshard(result) {
+        screen.begin_block();
+        screen.add_painted("", &screen.style().paint(BOLD, &reshard));
+        return;
+    }
+
+    let is_stalled = result
+        .check_results
+        .iter()
+        .any(|it| it.check.is(&MIGRATION_STALLED) && !it.state.findings().is_empty());
+    let mut migrations = format_migrations(result);
+    if !is_stalled && let Some(first) = migrations.next() {
+        let text = match migrations.count() {
+            0 => format!("Open migration: {first}."),
+            others => format!("{} open migrations, such as {first}.", others + 1),
+        };
+        screen.begin_block();
+        screen.add_note(&text);
+    }
+}
+
+/// Adds the faults with which servers refuse a pasted `nodes.conf`, and what to do about them.
+fn add_refusals(screen: &mut Screen<'_>, paste: &PasteResult) {
+    let lines = list_refusals(paste);
+    let Some((advice, faults)) = lines.split_last() else { return };
+
+    screen.begin_block();
+    screen.add_text("", "Files that a server refuses:");
+    for fault in faults.iter().take(MAX_REFUSALS) {
+        screen.add_text("  ", fault);
+    }
+    if faults.len() > MAX_REFUSALS {
+        screen.add_text("  ", &format!("and {}", format_count(faults.len() - MAX_REFUSALS, "more fault")));
+    }
+    screen.add_text("  ", advice);
+}

@@ -1,0 +1,90 @@
+//! What the brief report says about the limits of its verdict. A check without a result is shown only if it makes the verdict unknown,
+//! or if the user can mend it. The last line counts the others.
+
+use super::screen::Screen;
+use crate::status::facts::check_results::{not_applicable_checks, unknown_checks};
+use crate::status::facts::grouping::group_by_key;
+use crate::status::facts::verdict::{Verdict, compute_paste_verdict, compute_verdict, list_majority_checks};
+use rce_analysis::paste::PasteResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::{CheckState, Severity};
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::plural::format_count;
+use rce_diagnosis::advice::ShellCommand;
+use rce_diagnosis::checks::CheckResult;
+
+/// Maximum number of checks that are named for one reason.
+const MAX_CHECKS: usize = 4;
+
+/// Adds the checks whose missing results make the verdict unknown, and those that lack only the permission to read settings.
+pub(super) fn add_unknown_checks(screen: &mut Screen<'_>, result: &PollResult) {
+    let mut shown = Vec::new();
+    if compute_verdict(result) == Verdict::Unknown && !result.view.members.is_empty() {
+        shown.extend(list_majority_checks(result).filter_map(find_reason));
+    } else {
+        let denied = result.check_results.iter().filter(|it| it.check.lacks_settings(&result.view));
+        shown.extend(denied.filter_map(find_reason));
+    }
+
+    let all = unknown_checks(result).count() + not_applicable_checks(result).count();
+    screen.omitted.checks_without_result += all;
+
+    if !shown.is_empty() {
+        screen.begin_block();
+    }
+    for (reason, codes) in group_by_key(shown) {
+        let text = format!("No result for {}: {reason}.", join_first(codes, MAX_CHECKS));
+        screen.add_note(&text);
+    }
+}
+
+/// Returns why a check has an unknown result, and its code.
+fn find_reason(check_result: &CheckResult) -> Option<(&str, &'static str)> {
+    match &check_result.state {
+        CheckState::Unknown(reason) => Some((reason.as_str(), check_result.check.code)),
+        _ => None,
+    }
+}
+
+/// Adds the notes, such as that on a missing permission, each with its first command.
+pub(super) fn add_notes(screen: &mut Screen<'_>, result: &PollResult) {
+    // The only note on a cluster without known nodes has the advice that its problem shows.
+    if result.notes.is_empty() || !result.view.failed_seeds.is_empty() {
+        return;
+    }
+
+    screen.begin_block();
+    screen.omitted.has_evidence = true;
+    for note in &result.notes {
+        screen.add_note(&format!("Note: {}.", note.content.summary.trim_end_matches('.')));
+
+        let Some((first, others)) = note.shell_commands.split_first() else { continue };
+        let command = match first.strip_prefix("# ") {
+            Some(comment) => ShellCommand { line: String::new(), comment: comment.to_owned() },
+            None => ShellCommand { line: result.view.operator.adapt_line(first), comment: String::new() },
+        };
+        screen.add_commands("  ", &[command]);
+
+        if !others.is_empty() {
+            let more = format_count(others.len(), "more command");
+            screen.add_text("  ", &format!("--format json has {more}, one for each node."));
+        }
+    }
+}
+
+/// Adds what pasted text cannot tell, if it may hide a worse problem than it shows.
+pub(super) fn add_paste_limits(screen: &mut Screen<'_>, paste: &PasteResult) {
+    screen.omitted.has_skipped_lines = !paste.skipped.is_empty();
+    screen.omitted.checks_without_result = unknown_checks(&paste.result).count();
+
+    if !paste.is_inconclusive || compute_paste_verdict(paste) == Verdict::Firing(Severity::P1) {
+        screen.omitted.has_paste_limits = true;
+        return;
+    }
+
+    screen.begin_block();
+    screen.add_text("", "What this text cannot tell:");
+    for limit in &paste.limits {
+        screen.add_text("- ", limit);
+    }
+}
