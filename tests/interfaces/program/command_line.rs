@@ -165,7 +165,7 @@ fn check_of_an_unreachable_seed_prints_advice_and_no_log() {
     let seed = format!("127.0.0.1:{}", free_port());
     let (code, out, err) = run(&["check", "--poll.interval", "200ms", &seed]);
     assert_eq!((code, err.as_str()), (2, ""), "{out}");
-    assert!(out.contains(&format!("advice  {seed}: check host and port")), "{out}");
+    assert!(out.contains(&seed) && out.contains("Check host and port"), "{out}");
 }
 
 #[test]

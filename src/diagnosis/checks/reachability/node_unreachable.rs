@@ -121,19 +121,22 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
         finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
     }
-    // Starting the owner at once can delete the keys that the steps for its slots rescue first.
-    if signs.is_uncovered {
-        finding = finding.with_repair_by("slots_uncovered", Some(member));
-    }
     if signs.is_lost && signs.is_uncovered {
         finding.caused_by = Some("slots_uncovered");
     }
 
-    Some(match wrong_address {
+    let finding = match wrong_address {
         Some(wrong_address) => wrong_address.describe(finding),
         None if cause.is_some_and(ErrorCause::is_missing_reply) => finding.in_situation(NO_REPLY),
         None => finding.in_situation(find_situation(error).unwrap_or(situation::NO_CONNECTION)),
-    })
+    };
+
+    // Starting a silent owner at once can delete the keys that the steps for its slots rescue first. An error with a remedy of its
+    // own, such as a running script, keeps its steps.
+    if signs.is_uncovered && [NO_REPLY, situation::NO_CONNECTION].contains(&finding.situation) {
+        return Some(finding.with_repair_by("slots_uncovered", Some(member)));
+    }
+    Some(finding)
 }
 
 /// The finding for a node that replies on the old connection, and takes no new one.

@@ -96,7 +96,12 @@ fn full_disk_of_any_node_is_repaired_before_the_topology_changes() {
 fn missing_replica_is_the_replaced_primary_also_if_its_shard_was_never_seen() {
     let checked = analyze(&fail_over(lose(healthy(), "m1"), 5001));
     assert_eq!(checked.finding("replicas_missing").situation, "replica_does_not_run");
-    assert!(list_last_resort(&checked, "replicas_missing")[1].starts_with("repair forget 10.0.0.1:6379"));
+    assert_eq!(checked.shown_steps("replicas_missing"), ["See node_failed"]);
+    let last_resort = list_last_resort(&checked, "node_failed");
+    assert!(
+        last_resort.iter().any(|line| line.starts_with("repair forget 10.0.0.1:6379")),
+        "{last_resort:?}"
+    );
 }
 
 #[test]
