@@ -30,6 +30,8 @@ pub(in crate::status) struct Summary<'a> {
     pub(in crate::status) finding: &'a Finding,
     /// The nodes of the others, as a list in words.
     pub(in crate::status) other_nodes: Option<String>,
+    /// Whether it differs only in numbers from the first summary of its group.
+    pub(in crate::status) is_variant: bool,
     /// How many findings have it.
     pub(in crate::status) count: usize,
 }
@@ -109,7 +111,8 @@ pub(in crate::status) fn list_summaries<'a>(
         let (finding, _) = equal[0];
         let others = equal[1..].iter().map(|(_, node)| view.add_host_names(node));
         let other_nodes = (equal.len() > 1).then(|| join_first(others, MAX_NODES));
-        summaries.push(Summary { finding, other_nodes, count: equal.len() });
+        let is_variant = !summaries.is_empty();
+        summaries.push(Summary { finding, other_nodes, is_variant, count: equal.len() });
     }
     summaries
 }

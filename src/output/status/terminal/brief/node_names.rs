@@ -115,6 +115,9 @@ fn describe_missing_reply(view: &ClusterView, member: &Member) -> &'static str {
     if member.snapshot.is_none() {
         return "not queried";
     }
+    if view.is_stopped(member) {
+        return "down";
+    }
 
-    if member.is_failed || view.is_stopped(member) { "down" } else { "no reply" }
+    if member.is_failed { "FAIL" } else { "no reply" }
 }

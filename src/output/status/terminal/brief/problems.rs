@@ -154,8 +154,14 @@ fn add_other_problems(screen: &mut Screen<'_>, result: &PollResult, problems: &[
     }
 }
 
+/// Returns a summary with its further nodes. Details that differ only in numbers from those above are left out.
 fn paint_summary(screen: &Screen<'_>, summary: &Summary<'_>) -> String {
-    let text = screen.style().paint_summary(summary.finding);
+    let text = if summary.is_variant {
+        screen.style().paint(BOLD, &summary.finding.headline)
+    } else {
+        screen.style().paint_summary(summary.finding)
+    };
+
     match &summary.other_nodes {
         Some(nodes) => format!("{text} The same for {}.", screen.style().paint(BOLD, nodes)),
         None => text,

@@ -1,5 +1,5 @@
 //! The table of the shards, with the four signals. A value that is not known is empty, and a column without any value is left out.
-//! A table that is too wide gets shorter names first, and then loses columns from the right.
+//! A table that is too wide gets shorter cells first, and then loses columns from the right.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,6 @@ use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_bytes, format_with_commas};
 use rce_cluster::model::plural::format_count;
-use rce_trackers::replication::ReplicationLag;
 
 /// The heading of each column, and its form in a narrow table.
 const HEADINGS: [(&str, &str); 8] = [
@@ -162,7 +161,7 @@ impl Cells<'_> {
             self.write_primary(primary.member),
             self.write_slots(primary.member),
             primary.member.keys().map(format_keys).unwrap_or_default(),
-            format_memory(primary),
+            self.write_memory(primary),
             primary.fragmentation.map(format_fragmentation).unwrap_or_default(),
             String::new(),
             String::new(),
@@ -175,7 +174,7 @@ impl Cells<'_> {
 
         for (line, replica) in lines.iter_mut().zip(&row.replicas) {
             line[REPLICAS] = self.write_node(replica.member, None);
-            line[LAG] = replica.lag.map(format_lag).unwrap_or_default();
+            line[LAG] = replica.lag.map(|lag| format_bytes(lag.bytes)).unwrap_or_default();
         }
         if row.replicas.len() > named {
             lines[named - 1][REPLICAS] += &format!(" +{}", row.replicas.len() - named);
@@ -204,6 +203,21 @@ impl Cells<'_> {
         if remarks.is_empty() { name.into_owned() } else { format!("{name} ({})", remarks.join(", ")) }
     }
 
+    /// Returns the used memory and its limit. A narrow table leaves the limit out if it is only the memory of the host.
+    fn write_memory(&self, node: &NodeFacts<'_>) -> String {
+        let Some(used) = node.memory_used else { return String::new() };
+        let limit = if self.is_narrow {
+            node.member.info().and_then(|info| info.unsigned("maxmemory"))
+        } else {
+            node.memory_limit
+        };
+
+        match limit {
+            Some(limit @ 1..) => format!("{} of {}", format_bytes(used), format_bytes(limit)),
+            _ => format_bytes(used),
+        }
+    }
+
     fn write_slots(&self, member: &Member) -> String {
         // Pasted text may lack the slots of a node.
         if !member.is_primary() || (self.view.is_pasted && member.slots.is_empty()) {
@@ -218,22 +232,9 @@ fn format_keys(keys: u64) -> String {
     if keys < MILLION { format_with_commas(keys) } else { format!("{:.1} M", keys as f64 / MILLION as f64) }
 }
 
-fn format_memory(node: &NodeFacts<'_>) -> String {
-    match (node.memory_used, node.memory_limit) {
-        (Some(used), Some(limit @ 1..)) => format!("{} of {}", format_bytes(used), format_bytes(limit)),
-        (Some(used), _) => format_bytes(used),
-        (None, _) => String::new(),
-    }
-}
-
 fn format_fragmentation(fragmentation: Fragmentation) -> String {
     match fragmentation {
         Fragmentation::Low => "low".to_owned(),
         Fragmentation::Ratio(ratio) => format!("{ratio:.2}"),
     }
-}
-
-/// Writes the bytes, and from one second on also the age.
-fn format_lag(lag: ReplicationLag) -> String {
-    if lag.seconds < 1.0 { format_bytes(lag.bytes) } else { lag.to_string() }
 }
