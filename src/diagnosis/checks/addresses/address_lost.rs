@@ -115,10 +115,11 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
 
     let details = match &wrong {
         Some(WrongAddress { replies_at: Some(target), .. }) => {
-            format!("Clients do not reach it there. It replies at {target}.")
+            format!("Clients do not reach it at this address. It replies at {target}.")
         }
         Some(_) => {
-            "There, connections are refused. The server runs: its peers are connected to it.".to_owned()
+            "Connections to this address are refused. The server runs, and its peers are connected to it."
+                .to_owned()
         }
         None => format!(
             "{} clients of its {slots} to port 0.",
@@ -168,9 +169,8 @@ fn describe_dead_end(DeadEnd { directing, owners, description }: DeadEnd<'_>) ->
     let headline =
         format!("Redirects lead nowhere for the clients of {}.", format_count(slots.len(), "slot"));
     let details = format!(
-        "By {} {ENDPOINT_TYPE}, {} them to {description}.",
-        choose_form(directing.len(), "its", "their"),
-        format_count_with(directing.len(), "node sends", "nodes send")
+        "{} an unusable {ENDPOINT_TYPE}. Clients are sent to {description}.",
+        format_count_with(directing.len(), "node has", "nodes have")
     );
 
     Finding::new(Subject::cluster(), headline)

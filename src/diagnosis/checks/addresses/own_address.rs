@@ -66,7 +66,7 @@ pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> O
 
     let headline = format!("Address lost: the primary at {at_peer} calls itself {own}.");
     let details = format!(
-        "That is {what}. Clients that get their map of slots from it look for its {} there.",
+        "That is {what}. Clients that get their slot map from this node look for its {} at the wrong address.",
         format_count(owner.slots.len(), "slot")
     );
 

@@ -123,7 +123,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let mut details = if is_near {
         format!("That is more than {:.0} %.", allowed * 100.0)
     } else {
-        "It does so in short peaks, or in protected mode.".to_owned()
+        "Either it reaches the limit in short peaks, or it is in protected mode.".to_owned()
     };
     for (count, what) in [(bus, "links of the cluster bus"), (replicas, "replicas")] {
         if count as f64 > in_use as f64 * NAMED_SHARE {

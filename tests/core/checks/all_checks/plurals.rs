@@ -51,7 +51,7 @@ fn one_node_with_a_wrong_endpoint_type_is_singular() {
     let cluster = Cluster::healthy(3, 1).setting("m1", "cluster-preferred-endpoint-type", "hostname");
     assert_page_contains(
         &analyze_second(&cluster, &cluster),
-        "By its cluster-preferred-endpoint-type, 1 node sends them to",
+        "1 node has an unusable cluster-preferred-endpoint-type",
     );
 }
 
