@@ -103,7 +103,7 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
     }
 
     if replica.is_failed {
-        let why = if replica.is_up() { "its peers cannot reach it" } else { "it is failed by quorum itself" };
+        let why = if replica.is_up() { "its peers cannot reach it" } else { "it is flagged as FAIL itself" };
         return Some(PromotionBlocker::new("replica_gets_no_votes", why));
     }
     if replica.is_loading() {

@@ -107,16 +107,16 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         ),
         Some((member, None)) => (
             situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS,
-            format!("{member} does not reply and may still have them: do not let it sync"),
+            format!("{member} does not reply and may still have them. Do not let it sync"),
         ),
         None => (
             "only_files_have_the_keys",
-            "no other node of the shard has them, only files or a backup".to_owned(),
+            "No other node of the shard has them, only files or a backup".to_owned(),
         ),
     };
 
     let headline = format!("Data lost: {owner} {event}.");
-    let details = format!("{origin}It had {before} keys and {now}; {advice}.");
+    let details = format!("{origin}It had {before} keys and {now}. {advice}.");
     let finding = Finding::new(Subject::node(owner), headline)
         .with_details(details)
         .with_evidence("keys_before", Count(loss.keys_before))
@@ -271,9 +271,11 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     }
 
     let advice = match copies.first() {
-        None => format!("no node has them any more, only a backup or the last RDB file of {old_label}"),
+        None => format!("No node has them any more, only a backup or the last RDB file of {old_label}"),
         Some(member) => {
-            format!("the files or memory of {member} may still have them: save them before it deletes them")
+            format!(
+                "The files or memory of {member} may still have them. Save them before this node deletes them"
+            )
         }
     };
 
@@ -286,7 +288,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let target = if others.is_empty() { String::new() } else { format!("They went to {others}. ") };
     let headline = format!("Data lost: {range} left {old_label} without their keys.");
     let details = format!(
-        "{target}There were {keys_before} keys at {when}, and {keys_after} after the move; {advice}."
+        "{target}There were {keys_before} keys at {when}, and {keys_after} after the move. {advice}."
     );
 
     Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, headline)

@@ -129,10 +129,10 @@ fn describe_place(place: Place, holders: &[&Member], keys: u64) -> String {
         Place::Aof => format!("{they_are} still in the AOF of {holders}, until its next rewrite."),
         Place::SilentReplica => {
             let they = choose_form(keys, "The key", "They");
-            format!("{they} may still be on {holders}, without a reply now: do not start it.")
+            format!("{they} may still be on {holders}. Do not start a replica that does not reply.")
         }
         Place::Rdb => {
-            let saved = choose_form(keys, "The key", "Those of the last save");
+            let saved = choose_form(keys, "The key", "The keys of the last save");
             format!("{saved} may still be in the RDB file of {holders}.")
         }
         Place::Backup => format!("Only a backup can bring {} back.", choose_form(keys, "it", "them")),

@@ -48,11 +48,13 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
 
     let Some((_, first)) = reasons.first() else { return Clear };
     let situation = first.situation;
-    let blocked: Vec<String> =
-        reasons.iter().map(|(replica, blocker)| format!("{replica}: {}", blocker.why)).collect();
+    let blocked: Vec<String> = reasons
+        .iter()
+        .map(|(replica, blocker)| format!("{replica} cannot take over: {}.", blocker.why))
+        .collect();
     let slots = format_count(primary.slots.len(), "slot");
     let headline = format!("No failover candidate for {primary}, the primary of {slots}.");
-    let details = format!("{}.", blocked.join("; "));
+    let details = blocked.join(" ");
 
     let map = reasons.iter().map(|(replica, blocker)| (replica, blocker.why.as_str()));
     let of_situation = reasons.iter().filter(|(_, blocker)| blocker.situation == situation);

@@ -128,7 +128,7 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     let name = quote_free_text(place);
     let headline =
         format!("Single point of failure: {} nodes run {preposition} {kind} {name}.", members.len());
-    let details = format!("They would take {} with them.", losses.join(" and "));
+    let details = format!("If this {kind} fails, the cluster loses {}.", losses.join(" and "));
 
     // So many primaries have to leave this place.
     let excess = if quorum_lost { left.count_missing() } else { 0 };

@@ -37,11 +37,16 @@ pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
     }
 
     let may_be_lost = voters.saturating_sub(quorum);
-    let headline = format!(
-        "{}, fewer than {least}: a failover takes a majority of {quorum}, so {} may be lost.",
-        format_count_with(voters, "voting primary", "voting primaries"),
-        if may_be_lost == 0 { "none".to_owned() } else { may_be_lost.to_string() }
+    let primaries = format_count_with(voters, "voting primary", "voting primaries");
+    let headline = format!("The cluster has {primaries}, fewer than {least}.");
+    let details = format!(
+        "A failover needs {}, so {} may fail.",
+        format_count(quorum, "vote"),
+        if may_be_lost == 0 { "no primary".to_owned() } else { format!("at most {may_be_lost}") }
     );
-    let finding = Finding::new(Subject::cluster(), headline).with_evidence("limit", Count(least.into()));
+
+    let finding = Finding::new(Subject::cluster(), headline)
+        .with_details(details)
+        .with_evidence("limit", Count(least.into()));
     Some(finding.with_evidence("may_be_lost", Count(may_be_lost as u64)))
 }

@@ -86,7 +86,7 @@ fn data_is_lost_when_a_replica_without_the_keys_takes_over() {
     let checked = poll_all(&[before.clone(), before.clone().kill("m1"), after]);
     let finding = checked.finding("data_lost");
     assert_eq!(*finding.subject.nodes[0], *before.address("r1").to_string());
-    let kept = format!("{} does not reply and may still have them: do not let it sync", before.address("m1"));
+    let kept = format!("{} does not reply and may still have them. Do not let it sync", before.address("m1"));
     assert!(finding.summary.contains(&kept), "{finding:#?}");
     // With the keys it is an ordinary failover, also if the old primary comes back empty.
     let after = restarted(filled(1), "m1", 0).promote("r1");

@@ -56,7 +56,7 @@ fn failover_not_ready() {
     assert_eq!(
         finding.summary,
         format!(
-            "No failover candidate for {}, the primary of 5461 slots. {}: its link is down for 30 s.",
+            "No failover candidate for {}, the primary of 5461 slots. {} cannot take over: its link is down for 30 s.",
             label(&down, "m1"),
             label(&down, "r1")
         )
@@ -82,7 +82,7 @@ fn too_few_primaries() {
     let finding = checked.finding("too_few_primaries");
     assert_eq!(
         finding.summary,
-        "2 voting primaries, fewer than 3: a failover takes a majority of 2, so none may be lost."
+        "The cluster has 2 voting primaries, fewer than 3. A failover needs 2 votes, so no primary may fail."
     );
     let plan = "redis-cluster-exporter plan rebalance 10.0.0.1:6379";
     let add = "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379";
