@@ -248,7 +248,7 @@ fn describe_slow_node(
         }
         (None, Some(time)) => {
             let busy = format_busy(time.total());
-            format!("That is probably because of its host or the network: its thread is only {busy} busy.")
+            format!("The cause is probably its host or the network. Its thread is only {busy} busy.")
         }
         (None, None) => String::new(),
     };
@@ -269,7 +269,7 @@ fn describe_full_link(node: Node<'_>, link: &FullLink) -> Finding {
 
     let headline = format!("Replies of {node} waited in the network for {waited} within 5 min.");
     let details = format!(
-        "Its link is probably full: it transferred up to {peak} in those times, and {calm} otherwise."
+        "Its link is probably full. It transferred up to {peak} while replies waited, and {calm} otherwise."
     );
     Finding::new(Subject::node(node.member), headline)
         .with_details(details)

@@ -45,14 +45,16 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         by_type.push((format!("db{database} {kind}"), Count(keys)));
     }
 
-    let headline = format!(
-        "Big keys on {node}: {big} of about {} or more; the largest has {} to {}.",
-        format_bytes(limit),
+    let keys = format_count_with(big, "key has", "keys have");
+    let headline = format!("Big keys on {node}: {keys} about {} or more.", format_bytes(limit));
+    let details = format!(
+        "The largest key has {} to {}.",
         format_bytes(largest),
         format_bytes(largest.saturating_mul(2))
     );
 
     Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
         .with_magnitude(largest as f64)
         .with_evidence("keys", Count(big))
         .with_evidence("limit", Bytes(limit))

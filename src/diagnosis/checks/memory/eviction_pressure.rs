@@ -94,8 +94,11 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     };
 
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
-    let mut details =
-        format!("{:.1} % of reads find their key, {:.1} % did {when}.", hit_rate * 100.0, before * 100.0);
+    let mut details = format!(
+        "{:.1} % of reads find their key. The hit rate was {:.1} % {when}.",
+        hit_rate * 100.0,
+        before * 100.0
+    );
     let headline = match loss {
         Some((share, cause)) => {
             details = format!("That is because {}. {details}", cause.describe_reason());

@@ -14,6 +14,7 @@ mod wasted_memory;
 
 use crate::checks::prelude::*;
 use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::formats::capitalize;
 use wasted_memory::WastedMemory;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -83,9 +84,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         format_bytes(used)
     );
     let details = format!(
-        "The ratio is {ratio:.2} (more than {limit:.2}){}: {}.",
-        split.describe_origin(node),
-        cause.text
+        "{}.{} The ratio is {ratio:.2} (more than {limit:.2}).",
+        capitalize(&cause.text),
+        split.describe_origin(node)
     );
 
     let finding = Finding::new(Subject::node(node.member), headline)

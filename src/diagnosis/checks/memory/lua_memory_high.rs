@@ -34,21 +34,19 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let cached = node.unsigned("number_of_cached_scripts");
     let functions = node.unsigned("used_memory_functions").zip(node.unsigned("used_memory_vm_functions"));
     let functions = functions.map(|(text, engine)| text.saturating_add(engine));
-    let (situation, count) = match functions.filter(|functions| *functions > total / 2) {
-        Some(functions) => ("functions", format!("; {} are functions", format_bytes(functions))),
+    let (situation, details) = match functions.filter(|functions| *functions > total / 2) {
+        Some(functions) => ("functions", format!("Functions use {}.", format_bytes(functions))),
         None => {
             let cached = cached.map(|cached| format_count_with(cached, "script is", "scripts are"));
-            ("scripts", cached.map_or(String::new(), |cached| format!("; {cached} cached")))
+            ("scripts", cached.map_or(String::new(), |cached| format!("{cached} cached.")))
         }
     };
 
-    let headline = format!(
-        "{} of script memory on {node}, more than {}{count}.",
-        format_bytes(total),
-        format_bytes(limit)
-    );
+    let headline =
+        format!("{} of script memory on {node}, more than {}.", format_bytes(total), format_bytes(limit));
 
     Finding::new(Subject::node(node.member), headline)
+        .with_details(details)
         .with_magnitude(total as f64)
         .with_fluctuation(Gauge)
         .in_situation(situation)

@@ -98,7 +98,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         format!("Its keys with a TTL do not free enough memory ({policy})")
     } else if small_keys.is_some() {
         format!(
-            "Its keys with a TTL take an estimated {:.0} % of its memory. It can evict only those ({policy}) and refuses \
+            "Its keys with a TTL take an estimated {:.0} % of its memory. It can evict only these keys ({policy}) and refuses \
              writes when full",
             evictable * 100.0
         )

@@ -108,7 +108,7 @@ fn delays_in_bursts_of_traffic_are_a_full_link() {
 
     let (situation, summary) = describe(&checked, "node_slow");
     assert_eq!(situation, "link_is_full");
-    assert!(summary.contains("up to 2.0 MB/s in those times, and 10.0 kB/s otherwise"), "{summary}");
+    assert!(summary.contains("up to 2.0 MB/s while replies waited, and 10.0 kB/s otherwise"), "{summary}");
     assert_eq!(checked.is_due("node_slow"), Some(true));
     assert_eq!(firing(&workload.poll(&USUAL, 9)), [""; 0]);
 }

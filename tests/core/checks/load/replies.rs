@@ -24,7 +24,7 @@ fn slow_replies_of_an_idle_thread_point_to_host_or_network() {
         (
             "thread_is_idle",
             "10.0.0.1:6379 replies slowly: 33 % of its replies take 210 ms instead of 1.0 ms. \
-             That is probably because of its host or the network: its thread is only 8 % busy."
+             The cause is probably its host or the network. Its thread is only 8 % busy."
         )
     );
     assert!(commands(&checked, "node_slow").concat().contains("repair promote"));

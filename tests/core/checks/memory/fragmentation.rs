@@ -23,8 +23,8 @@ fn fragmented_memory_is_reported() {
         finding.headline,
         "10.0.0.1:6379 wastes 300.0 MB through fragmentation, with 200.0 MB in use."
     );
-    let end = "and no defragmentation frees them.";
-    assert!(finding.details().contains("2.50 (more than 1.50): 290.0 MB are outside the allocator, "));
+    let end = "and no defragmentation frees them. The ratio is 2.50 (more than 1.50).";
+    assert!(finding.details().starts_with("290.0 MB are outside the allocator, "));
     assert!(finding.summary.ends_with(end), "{}", finding.summary);
     assert_eq!(*find_evidence(finding, "lost_limit"), EvidenceValue::Bytes(100_000_000));
     let inside = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000");
@@ -79,9 +79,9 @@ fn with_gaps() -> Cluster {
 
 #[track_caller]
 fn assert_cause(checked: &CheckedPoll, words: &str, first_step: &str) {
-    let sentence = checked.finding(CODE).details().split(". ").next().unwrap();
+    let details = checked.finding(CODE).details();
     let steps = checked.shown_steps(CODE);
-    assert!(sentence.contains(words) && steps[0].starts_with(first_step), "{sentence}\n{steps:#?}");
+    assert!(details.contains(words) && steps[0].starts_with(first_step), "{details}\n{steps:#?}");
     assert!(checked.firing().contains(&CODE));
 }
 
@@ -102,7 +102,7 @@ fn defragment(cluster: Cluster, hits: u64, closed: u64) -> CheckedPoll {
 }
 
 #[test]
-fn second_sentence_names_the_place_of_the_memory_and_why_it_stays() {
+fn details_name_the_place_of_the_memory_and_why_it_stays() {
     let lost = |field| with_fragmentation("2.50", "300000000").info("m1", field, "490000000");
     let with_scripts = |count| lost("rss_overhead_bytes").info("m1", "number_of_cached_scripts", count);
     let fallen = with_gaps().info("m1", "used_memory_peak", "480000000");
@@ -113,13 +113,13 @@ fn second_sentence_names_the_place_of_the_memory_and_why_it_stays() {
         "90000",
     );
     for (cluster, words, first_step) in [
-        (with_gaps(), "values of other sizes: active defragmentation is off", "Turn on"),
+        (with_gaps(), "gaps between objects stay. Probably values were replaced", "Turn on"),
         (
             on.setting("m1", "active-defrag-ignore-bytes", "1000000000"),
             "below active-defrag-ignore-bytes (1.0 GB)",
             "Lower",
         ),
-        (futile, "runs without effect", "Find what holds"),
+        (futile, "runs without effect", "Find the memory"),
         (
             with_gaps().refuse("m1", CommandId::ConfigGet, "NOPERM no permissions"),
             "is off, or its thresholds",
@@ -144,11 +144,11 @@ fn second_sentence_names_the_place_of_the_memory_and_why_it_stays() {
         ),
         (
             fallen.clone().info("m1", "expired_keys", "9000000"),
-            "MB, probably because keys expired:",
+            "MB, probably because keys expired.",
             "Turn on",
         ),
-        (fallen.info("m1", "expired_keys", "9"), "fell from a peak of 480.0 MB:", "Turn on"),
-        (lost("allocator_allocated"), "MB that the server does not count", "Find out which"),
+        (fallen.info("m1", "expired_keys", "9"), "fell from a peak of 480.0 MB.", "Turn on"),
+        (lost("allocator_allocated"), "MB that the server does not count", "Find out what holds"),
         (with_fragmentation("2.50", "300000000"), "does not report whether", "Return"),
     ] {
         assert_cause(&poll_once(&cluster), words, first_step);
@@ -163,8 +163,8 @@ fn running_defragmentation_is_judged_by_its_last_minute() {
         "is closing 244.0 MB of gaps between objects at 200.0 kB/s",
         "Let",
     );
-    assert_cause(&defragment(running("25"), 1, 0), "runs without effect", "Find what holds");
-    assert_cause(&defragment(running("0"), 1, 0), "runs without effect", "Find what holds");
+    assert_cause(&defragment(running("25"), 1, 0), "runs without effect", "Find the memory");
+    assert_cause(&defragment(running("0"), 1, 0), "runs without effect", "Find the memory");
     assert_cause(&defragment(running("25"), 300, 0), "have not shrunk in", "Let");
     let slow = defragment(running("2"), 300, 1000);
     assert_cause(&slow, "runs with 2 % of the CPU time, but is too slow", "Give");

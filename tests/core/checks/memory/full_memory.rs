@@ -78,7 +78,7 @@ fn bus_link_that_does_not_drain_is_the_cause() {
     assert!(summary.contains("%. The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain."));
     checked.assert_steps(
         FULL,
-        &["Limit the send buffer", "Let the application", "Remove what keeps `10.0.0.2:6379`"],
+        &["Limit the send buffer", "Let the application", "Find out why `10.0.0.2:6379`"],
     );
 }
 

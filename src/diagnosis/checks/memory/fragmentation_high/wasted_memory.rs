@@ -77,7 +77,7 @@ impl WastedMemory {
         }
     }
 
-    /// How the memory came to be wasted, as words that follow the ratio; empty if the server does not show it.
+    /// How the memory came to be wasted, as a sentence with a space before it; empty if the server does not show it.
     pub(super) fn describe_origin(&self, node: Node<'_>) -> String {
         let is_in_allocator = self.is_in_gaps() || self.measure_foreign() < self.measure_largest();
         if self.is_located() && !is_in_allocator {
@@ -88,10 +88,10 @@ impl WastedMemory {
         let freed = peak.saturating_sub(node.amount("used_memory"));
         if freed >= self.total / 2 {
             let removal = describe_removal(node, peak);
-            return format!(" after its used memory fell from a peak of {}{removal}", format_bytes(peak));
+            return format!(" The used memory fell from a peak of {}{removal}.", format_bytes(peak));
         }
         if self.is_in_gaps() {
-            return " after values were replaced by values of other sizes".to_owned();
+            return " Probably values were replaced by values of other sizes.".to_owned();
         }
         String::new()
     }
