@@ -82,12 +82,12 @@ fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str
     let headline = format!("Ghost node {name} is still in {}.", format_count(viewers.len(), "node table"));
     let keep = reason_to_keep(context, member);
     let (situation, keep) = keep.map_or(("can_be_removed", None), |(situation, why)| (situation, Some(why)));
-    let advice = keep.as_ref().map(|keep| format!("; do not run CLUSTER FORGET: {keep}")).unwrap_or_default();
+    let advice = keep.as_ref().map(|keep| format!(" Do not run CLUSTER FORGET: {keep}.")).unwrap_or_default();
 
     let role = member.role.map(Role::as_str);
     let subject = Subject { shard: Some(member.shard.clone()), ..Subject::nodes([name]) };
     let finding = Finding::new(subject, headline)
-        .with_details(format!("Reason: {why}{advice}."))
+        .with_details(format!("Reason: {why}.{advice}"))
         .in_situation(situation)
         .with_evidence("id", id.to_string())
         .with_evidence("address", &member.label)
@@ -107,13 +107,10 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
     if !slots.is_empty() {
         let why = match slots.difference(&view.coverage.covered).len() {
             0 => format!(
-                "some nodes still assign {} to it: see slot_maps_disagree",
+                "some nodes still assign {} to it (see slot_maps_disagree)",
                 format_count(slots.len(), "slot")
             ),
-            count => format!(
-                "it owns {}, which nobody would own then: see slots_uncovered",
-                format_count(count, "slot")
-            ),
+            count => format!("its {} would have no owner (see slots_uncovered)", format_count(count, "slot")),
         };
         return Some(("owns_slots", why));
     }
@@ -124,19 +121,19 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
             0 => ((*first).to_owned(), "follows", "it"),
             more => (format!("{first} and {more} more"), "follow", "them"),
         };
-        return Some(("has_replicas", format!("{who} {verb} it: first let {them} follow another primary")));
+        return Some(("has_replicas", format!("{who} {verb} it. First let {them} follow another primary")));
     }
 
     let expected = context.limits.failover_recent_seconds;
     let why = match seconds_since_last_reply(context, member.id) {
         Some(ago) if ago > expected => return None,
         Some(ago) => format!(
-            "it last replied at {} and may come back: wait for {}",
+            "it last replied at {} and may come back. Wait for {}",
             view.format_time(view.polled_at.minus(seconds(ago as u64))),
             format_seconds(expected)
         ),
         None if view.is_pasted => "the text does not show when it last replied".to_owned(),
-        None => "no node knows when it last replied: see whether its process still runs".to_owned(),
+        None => "no node knows when it last replied. Check whether its process still runs".to_owned(),
     };
     Some(("may_return", why))
 }

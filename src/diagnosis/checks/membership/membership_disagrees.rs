@@ -87,21 +87,25 @@ fn build_finding(
 
     let mut differences = Vec::new();
     if !missing.is_empty() {
-        differences.push(format!("without {}", missing.iter().join(", ")));
+        let verb = choose_form(viewers.len(), "does", "do");
+        differences.push(format!(
+            "{} {verb} not know {}.",
+            deviating.iter().join(", "),
+            missing.iter().join(", ")
+        ));
     }
     if !extra.is_empty() {
-        differences.push(format!("with {}, unknown to the others", extra.iter().join(", ")));
+        differences.push(format!("Most nodes do not know {}.", extra.iter().join(", ")));
     }
 
     let headline = format!(
-        "Membership differs: {} {} {}, most others {}.",
+        "Membership differs: {} {} {}, most others know {}.",
         join_first(&deviating, 1),
         choose_form(viewers.len(), "knows", "know"),
         format_count(known.len(), "node"),
         reference.len(),
     );
-    let details =
-        format!("In the node table of {}: {}.", deviating.iter().join(", "), differences.join("; "));
+    let details = differences.join(" ");
 
     // One node that meets a forgotten one tells the others about it.
     let (forgotten, learner) = if extra.iter().any(|member| member.is_up()) {

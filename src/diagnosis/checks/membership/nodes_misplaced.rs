@@ -59,13 +59,11 @@ fn describe_idle_primary(
 ) -> Option<Finding> {
     let replicas = replicas_of(context.view, idle).count();
     let keys = idle.keys()?;
-    let headline = format!(
-        "Primary {idle} owns no slots and replicates nothing; it has {} and {}.",
-        format_count(replicas, "replica"),
-        format_count(keys, "key")
-    );
+    let headline = format!("Primary {idle} owns no slots.");
+    let details = format!("It has {} and {}.", format_count(replicas, "replica"), format_count(keys, "key"));
 
     let finding = Finding::new(Subject::node(idle), headline)
+        .with_details(details)
         .with_evidence("replicas", Count(replicas as u64))
         .with_evidence("keys", Count(keys));
 

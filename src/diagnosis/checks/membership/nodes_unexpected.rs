@@ -86,7 +86,7 @@ fn compare_slot_counts(context: &Context<'_>) -> Option<Finding> {
         .map(|(slots, nodes)| format!("{slots} on {}", format_count(nodes.len(), "node")))
         .join(", ");
     let headline = format!("Assigned slots differ between nodes, on {}.", join_first(fewest, 1));
-    let details = format!("The count is {counts}.");
+    let details = format!("The number of assigned slots is {counts}.");
 
     let finding = Finding::new(Subject::nodes(fewest), headline)
         .with_details(details)

@@ -26,7 +26,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let subject = if labels.len() == 1 { "seed leads" } else { "seeds lead" };
     let headline = format!("{} {subject} to another cluster.", labels.len());
     let details = format!(
-        "That concerns {}. The exporter monitors the cluster with {}.",
+        "{} {}. The exporter monitors the cluster with {}.",
+        choose_form(labels.len(), "This seed is", "These seeds are"),
         labels.join(", "),
         view.any_replying_member()
             .map_or_else(|| "the known nodes".to_owned(), |node| node.label.to_string()),

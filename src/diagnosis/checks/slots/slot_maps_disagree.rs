@@ -105,11 +105,14 @@ fn build_finding(
     let count = format_count(slots.len(), "slot");
     let headline = format!("Slot maps differ on {}, in {count}.", join_first(&deviating, 1));
     let details = format!(
-        "Slots {slots} belong to {} on {}, and to {} on {}.",
-        join_names(&different),
+        "According to {}, {} {slots} {} to {}. According to {}, {} to {}.",
         deviating.iter().join(", "),
-        join_names(&usual),
-        format_count(agreeing, "other node")
+        choose_form(slots.len(), "slot", "slots"),
+        choose_form(slots.len(), "belongs", "belong"),
+        join_names(&different),
+        format_count(agreeing, "other node"),
+        choose_form(slots.len(), "it belongs", "they belong"),
+        join_names(&usual)
     );
 
     let owners = reference.rows.iter().filter(|row| !row.slots.is_disjoint(&slots));

@@ -64,7 +64,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let lost = measure_own_writes(context, loser, winner);
     let loser_keys = loser.keys();
     let loss = if winner.keys() == Some(0) && loser_keys.is_some_and(|keys| keys > 0) {
-        "all of its keys: the other has none".to_owned()
+        "all of its keys, because the other primary has none".to_owned()
     } else if let Some(lost) = lost {
         format!("{} of writes", format_bytes(lost))
     } else {
@@ -75,16 +75,18 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let is_empty = loser_keys == Some(0);
     let takes_writes = is_writable(loser);
     let first_action =
-        if is_empty { "copy its files to a safe place: it has no keys in memory" } else { "save its keys" };
+        if is_empty { "copy its files to a safe place. It has no keys in memory" } else { "save its keys" };
     let noun = if slots.len() == 1 { "slot has" } else { "slots have" };
     let headline = format!("Split brain: {} {noun} two primaries, {winner} and {loser}.", slots.len());
     // This finding reports that harm in the place of `commands_refused`.
     let refusal =
         if takes_writes == Some(false) { format!(" {loser} refuses commands.") } else { String::new() };
     let details = format!(
-        "When the network heals, {loser} loses {loss}. Before that, {first_action}.{refusal} The two claim {slots} with \
-         epoch {} and epoch {}.",
-        winner.config_epoch, loser.config_epoch
+        "When the network heals, {loser} loses {loss}. Before that, {first_action}.{refusal} The two primaries claim {} \
+         {slots}, with epochs {} and {}.",
+        choose_form(slots.len(), "slot", "slots"),
+        winner.config_epoch,
+        loser.config_epoch
     );
 
     // Servers without shard ids: the promoted replica, which has the higher epoch, counts as a shard of its own.

@@ -40,10 +40,7 @@ fn clusters_merged() {
     assert_eq!(checked.finding("clusters_merged").situation, "same_nodes_since_the_start");
     // They may have been merged before it started.
     let first = &checked.shown_steps("clusters_merged")[0];
-    assert!(
-        first.starts_with("Copy the data directory") && first.contains("may have been merged"),
-        "{first}"
-    );
+    assert!(first.starts_with("Copy the data directory") && first.contains("may have merged"), "{first}");
 }
 
 #[test]
@@ -91,7 +88,7 @@ fn nodes_unexpected() {
     assert_eq!(
         finding.summary,
         format!(
-            "Assigned slots differ between nodes, on {}. The count is 16383 on 1 node, 16384 on 5 nodes.",
+            "Assigned slots differ between nodes, on {}. The number of assigned slots is 16383 on 1 node, 16384 on 5 nodes.",
             finding.subject
         )
     );
@@ -178,12 +175,12 @@ fn reason_to_keep(cluster: &Cluster) -> String {
 #[test]
 fn ghost_node_that_owns_slots_must_not_be_forgotten() {
     let lost = with_last_reply(Cluster::healthy(3, 0).replace("m1", "new").noaddr("m1"), "m1", HOUR);
-    assert_eq!(reason_to_keep(&lost), "it owns 5461 slots, which nobody would own then: see slots_uncovered");
+    assert_eq!(reason_to_keep(&lost), "its 5461 slots would have no owner (see slots_uncovered)");
     // Also if only one node table shows slots.
     let taken = with_last_reply(Cluster::healthy(3, 0).noaddr("m1").assign("m2", 0..=10921), "m1", HOUR);
     assert_eq!(reason_to_keep(&taken), "");
     let stale = taken.told("m3", "m1", |row| row.slots.insert_range(0, 99));
-    assert_eq!(reason_to_keep(&stale), "some nodes still assign 100 slots to it: see slot_maps_disagree");
+    assert_eq!(reason_to_keep(&stale), "some nodes still assign 100 slots to it (see slot_maps_disagree)");
 }
 
 #[test]
@@ -192,7 +189,7 @@ fn ghost_node_with_a_replica_must_not_be_forgotten() {
     let r1 = label(&taken, "r1");
     assert_eq!(
         reason_to_keep(&with_last_reply(taken, "m1", HOUR)),
-        format!("{r1} follows it: first let it follow another primary")
+        format!("{r1} follows it. First let it follow another primary")
     );
 }
 
@@ -202,7 +199,7 @@ fn ghost_node_that_may_return_must_not_be_forgotten() {
     let (minutes, enough) = (Duration::from_secs(600), Duration::from_secs(901));
     assert_eq!(
         reason_to_keep(&taken(minutes)),
-        "it last replied at 08:43:20 UTC and may come back: wait for 15 min"
+        "it last replied at 08:43:20 UTC and may come back. Wait for 15 min"
     );
     assert_eq!(reason_to_keep(&taken(enough)), "");
     // No node knows when it last replied.

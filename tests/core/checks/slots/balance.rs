@@ -17,10 +17,10 @@ fn uneven_slots_are_compared_with_the_mean() {
 #[test]
 fn rebalance_waits_for_an_absent_node() {
     let uneven = healthy().assign("m1", 5461..=7000);
-    poll_once(&uneven).assert_steps("slots_imbalanced", &["Run this command to print a plan"]);
+    poll_once(&uneven).assert_steps("slots_imbalanced", &["Print a plan"]);
 
     poll_once(&failed(uneven, "r3")).assert_steps(
         "slots_imbalanced",
-        &["Bring back `10.0.0.6:6379` before you move slots", "Run this command to print a plan"],
+        &["Bring back `10.0.0.6:6379` before you move slots", "Print a plan"],
     );
 }
