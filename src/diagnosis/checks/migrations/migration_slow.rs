@@ -7,6 +7,7 @@
 use super::long_migrations::{LongMigrations, find_long_migrations, is_age_unknown, measure_migration};
 use super::migrate_calls::{add_failure, find_stall_cause};
 use crate::checks::prelude::*;
+use rce_cluster::model::formats::capitalize;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "migration_slow",
@@ -43,16 +44,16 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     let ends = [context.end_label(source), context.end_label(target)];
     let keys: Option<u64> = open.iter().filter_map(|open| open.keys_remaining).reduce(u64::saturating_add);
     let left = keys
-        .map_or(String::new(), |keys| format!("; {} left", format_count_with(keys, "key is", "keys are")));
+        .map_or(String::new(), |keys| format!(" {} left.", format_count_with(keys, "key is", "keys are")));
 
     // A failure is known long before the migration counts as stalled.
     let cause = find_stall_cause(context, source, target, &slots).filter(|cause| cause.failure.is_some());
-    let failed = cause.as_ref().map_or(String::new(), |cause| format!("; {}", cause.words));
+    let failed = cause.as_ref().map_or(String::new(), |cause| format!(" {}.", capitalize(&cause.words)));
     let at_least = if open.iter().any(|open| is_age_unknown(context, open)) { "at least " } else { "" };
     let age = format_seconds(longest);
     let headline = format!("Slot migration from {} to {} open for {at_least}{age}.", ends[0], ends[1]);
     let limit = format_seconds(context.limits.migration_slow_seconds);
-    let details = format!("That is more than {limit}, for slots {slots}{left}{failed}.");
+    let details = format!("That is more than {limit}, for slots {slots}.{left}{failed}");
 
     let mechanism = open.first().map_or("", |open| open.mechanism.as_str());
     let finding = Finding::new(Subject::slots(slots.clone(), ends.clone()), headline)

@@ -16,6 +16,7 @@ use crate::checks::membership::is_forgotten_by_most;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::formats::capitalize;
 use rce_cluster::model::impact::Effect;
 
 /// The situation in which new connections to most nodes fail because of a password or a certificate.
@@ -114,7 +115,12 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let signs = context.view.find_signs(member);
     let peers = describe_peers(context, member);
     let cause = member.error_cause().or(member.announced_address_cause);
-    let details = format!("Error: {error}; {peers}.{}", describe_last_work(context, member));
+    let details = format!(
+        "Error: {}. {}.{}",
+        error.to_string().trim_end_matches('.'),
+        capitalize(&peers),
+        describe_last_work(context, member)
+    );
     let mut finding = build_finding(context, member, format!("No reply from {member}."), error, cause)
         .with_details(details);
     // Until its peers flag it, no other finding names these slots. That takes as long as the node timeout.
@@ -202,7 +208,10 @@ fn describe_peers(context: &Context<'_>, member: &Member) -> String {
         (alive, 0) => format!("{} it alive", format_count_with(alive, "peer sees", "peers see")),
         (0, _) => format!("{flagging} it as PFAIL or FAIL, but no majority does"),
         (alive, _) => {
-            format!("{flagging} it as PFAIL or FAIL, {} it alive", format_count_with(alive, "sees", "see"))
+            format!(
+                "{flagging} it as PFAIL or FAIL, and {} it alive",
+                format_count_with(alive, "sees", "see")
+            )
         }
     }
 }

@@ -43,12 +43,12 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
     let view = context.view;
     let mut descriptions = Vec::new();
     let mut groups = Vec::new();
-    for side in sides {
+    for (side, number) in sides.iter().zip(1..) {
         let votes = Votes::from_nodes(view, side.iter().copied());
         let voters = votes.count();
         let has_quorum = votes.has_quorum();
-        let remark = if has_quorum { " with quorum" } else { "" };
-        descriptions.push(format!("{{{}}}{remark}", side.iter().join(", ")));
+        let remark = if has_quorum { " has the quorum" } else { "" };
+        descriptions.push(format!("Group {number}{remark}: {}.", side.iter().join(", ")));
         groups.push(EvidenceValue::map([
             ("nodes", EvidenceValue::list(*side)),
             ("voters", Count(voters as u64)),
@@ -59,7 +59,7 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
     let cut_off = sides.iter().skip(1).copied().flatten();
     let headline =
         format!("Network partition: {} groups of nodes flag each other as PFAIL or FAIL.", sides.len());
-    let details = format!("The groups are {}.", descriptions.join(" | "));
+    let details = descriptions.join(" ");
     Finding::new(Subject::nodes(cut_off.clone()), headline)
         .with_details(details)
         .with_nodes(role::CUTOFF, cut_off.copied())

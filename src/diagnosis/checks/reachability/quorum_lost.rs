@@ -93,7 +93,8 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         None => Finding::new(Subject::cluster(), format!("Quorum lost: only {votes}.")),
     };
     let refusal = describe_refusing_primaries(context).map(|sentence| sentence + ".");
-    let details = format!("Required: {quorum}; missing: {}.", missing.iter().join(", "));
+    let details =
+        format!("A failover needs {}. Missing: {}.", format_count(quorum, "vote"), missing.iter().join(", "));
 
     // They run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());

@@ -188,14 +188,14 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
             "login_missing_on_some_nodes",
             choose_form(
                 rejecting.len(),
-                "Other nodes accept it: create the same user with the same password on this node, since nodes do not share users",
-                "Other nodes accept it: create the same user with the same password on these, since nodes do not share users",
+                "Other nodes accept the login. Create the same user with the same password on this node",
+                "Other nodes accept the login. Create the same user with the same password on these nodes",
             ),
         ),
     };
 
     let share = format!("{} of {nodes}", rejecting.len());
-    let untrusted = format!("Certificate not trusted: the exporter rejects that of {share}.");
+    let untrusted = format!("Certificate not trusted: the exporter rejects the certificate of {share}.");
     let mut details = format!("The state of the cluster is unknown ({reason}).");
     let (situation, headline) = match cause {
         ErrorCause::UnusableTlsFile => {

@@ -167,5 +167,8 @@ fn failure_before_the_first_poll_leaves_the_causes_open() {
 #[test]
 fn slow_migration_names_the_failure_before_it_counts_as_stalled() {
     let (_, checked) = poll_until(600, &[open(timed_out())]);
-    assert_cause(checked.finding("migration_slow"), "timed out", "migrate_has_failed");
+
+    let finding = checked.finding("migration_slow");
+    assert!(finding.details().contains("5 keys are left. MIGRATE timed out"), "{}", finding.summary);
+    assert_eq!(finding.situation, "migrate_has_failed");
 }

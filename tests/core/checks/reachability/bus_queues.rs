@@ -108,7 +108,7 @@ fn slow_link_without_a_limit_is_reported_with_its_peer_and_its_delay() {
     checked.assert_steps(
         CODE,
         &[
-            "Relieve the host of `10.0.0.2:6379`",
+            "Reduce the load on the host of `10.0.0.2:6379`",
             "Let the application publish less",
             "Stop the slow commands",
         ],

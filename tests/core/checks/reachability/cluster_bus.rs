@@ -86,6 +86,6 @@ fn peer_for_which_most_messages_wait_is_named_in_the_steps() {
     });
     checked.assert_steps(
         "bus_links_saturated",
-        &["Relieve the host of `10.0.0.2:6379`", "Stop the slow commands"],
+        &["Reduce the load on the host of `10.0.0.2:6379`", "Stop the slow commands"],
     );
 }

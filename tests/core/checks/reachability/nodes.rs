@@ -128,7 +128,7 @@ fn partitioned() {
     assert_eq!(
         finding.summary,
         format!(
-            "Network partition: 2 groups of nodes flag each other as PFAIL or FAIL. The groups are {{{}}} with quorum | {{{}}}.",
+            "Network partition: 2 groups of nodes flag each other as PFAIL or FAIL. Group 1 has the quorum: {}. Group 2: {}.",
             side(&["m2", "m3", "r2", "r3"]),
             side(&["m1", "r1"])
         )

@@ -130,7 +130,11 @@ fn evaluate_failure(context: &Context<'_>, ends: MigrationEnds, log: LogEntry<'_
         return None;
     }
 
-    let why = if entry.message.is_empty() { "no reason given" } else { entry.message.trim_end() };
+    let why = if entry.message.is_empty() {
+        "no reason given"
+    } else {
+        entry.message.trim_end().trim_end_matches('.')
+    };
     let retries = if is_retrying { " and is tried again" } else { "" };
     let description = format!("{member} reports that it failed{retries}: {why}");
     let slots = entry.slots.clone();

@@ -54,7 +54,9 @@ fn build_finding(
     let node = if primary.is_some() { "replica" } else { "node" };
     let count = format_count_with(slots.len(), "slot is", "slots are");
     let headline = format!("{count} open on {node} {label} only.");
-    let details = format!("Nothing moves slots {slots}: redis-cli refuses to move any slot.");
+    let noun = choose_form(slots.len(), "slot", "slots");
+    let details =
+        format!("Nothing moves {noun} {slots}. While a slot is open, redis-cli refuses to move any slot.");
 
     Finding::new(Subject { slots: Some(slots.clone()), ..Subject::node(member) }, headline)
         .with_details(details)

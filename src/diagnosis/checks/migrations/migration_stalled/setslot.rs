@@ -97,7 +97,7 @@ pub(super) fn find_idle_slots(context: &Context<'_>) -> Vec<StalledSlots> {
             format!("open for {at_least}{}, and no key moves", format_seconds(idle.seconds));
         if let Some(rate) = idle.all.iter().find_map(|open| find_failing_requests(context, open)) {
             description +=
-                &format!("; requests with several keys fail with TRYAGAIN ({})", format_rate(rate));
+                &format!(". Requests with several keys fail with TRYAGAIN ({})", format_rate(rate));
         }
         stalled.push(StalledSlots::new(ends, "no_progress", idle.slots, description));
     }

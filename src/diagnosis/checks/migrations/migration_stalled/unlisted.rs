@@ -24,7 +24,8 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
             Some(reason) => unknown = Some(format!("an atomic migration is running, and {reason}")),
             None if is_silent(context, open) => {
                 let silent = format_seconds(seconds_without_data(context, open));
-                let description = format!("no data for {silent}; the exporter may not read which slots");
+                let description =
+                    format!("no data for {silent}. The exporter is not allowed to read which slots move");
                 let ends = MigrationEnds { source: open.source, target: open.target };
                 stalled.push(StalledSlots::new(ends, "silent", SlotSet::new(), description));
             }
