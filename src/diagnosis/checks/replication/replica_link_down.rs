@@ -241,7 +241,7 @@ fn describe_pace(sync: SyncProgress, primary: &str) -> String {
         }
         (SyncPhase::Save, _) => format!("{child}."),
         (_, Pace::Stalled { seconds }) => {
-            format!("That has made no progress for {}.", format_seconds(seconds))
+            format!("The sync has made no progress for {}.", format_seconds(seconds))
         }
         (_, Pace::Advancing { seconds_left: Some(seconds) }) => describe_time_left(seconds),
         _ => String::new(),
@@ -249,7 +249,7 @@ fn describe_pace(sync: SyncProgress, primary: &str) -> String {
 }
 
 fn describe_time_left(seconds: f64) -> String {
-    format!("At the present rate, that takes about {} more.", format_seconds(seconds.max(1.0)))
+    format!("At the present rate, this phase takes about {} more.", format_seconds(seconds.max(1.0)))
 }
 
 /// Chooses the steps for a replica whose primary neither lacks keys, holds back syncs nor refuses it.

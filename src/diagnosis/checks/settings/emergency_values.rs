@@ -73,7 +73,7 @@ fn find_value_of_others<'a>(context: &Context<'a>, row: &EmergencyValue) -> Opti
 
 fn build_left_over(row: &EmergencyValue, holders: &Holders<'_>) -> Option<Finding> {
     let headline = format!("Emergency value left behind: {}.", describe_holders(row, holders)?);
-    let details = format!("It has been so since an outage that is over. {}", row.risk);
+    let details = format!("The value was set during an outage that is over. {}", row.risk);
     let situation = if row.protects_file { "automatic_saves_left_off" } else { "emergency_value_left" };
     Some(build_finding(row, holders, headline).with_details(details).in_situation(situation))
 }

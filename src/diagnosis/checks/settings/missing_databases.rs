@@ -32,9 +32,8 @@ pub(super) fn compare_databases(primary: Node<'_>, replica: Node<'_>) -> Option<
         _ => format!("The primary has {} in these databases.", format_count(keys, "key")),
     };
     let headline = format!("Replica {replica} has {SETTING} {own} and its primary {primary} has {needed}.");
-    let details = format!(
-        "So the replica applies the writes for the databases that it lacks to a wrong database. {state}"
-    );
+    let details =
+        format!("So the replica lacks some databases, and applies their writes to a wrong database. {state}");
 
     let nodes = [(own, replica), (needed, primary)];
     let values = nodes.map(|(value, node)| (value, EvidenceValue::list([node])));

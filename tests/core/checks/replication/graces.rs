@@ -133,8 +133,11 @@ fn full_sync_that_needs_more_than_an_hour_is_reported_in_every_phase() {
         let polls = poll_sync(&mut start_sync(), 0..8, phase);
 
         let summary = &polls[7].finding(LINK).summary;
-        assert!(summary.contains("At the present rate, that takes about 83 min more."), "{name}: {summary}");
-        polls[7].assert_steps(LINK, &["Find out what limits", "Let the sync finish"]);
+        assert!(
+            summary.contains("At the present rate, this phase takes about 83 min more."),
+            "{name}: {summary}"
+        );
+        polls[7].assert_steps(LINK, &["Find out what slows", "Let the sync finish"]);
     }
 }
 
@@ -147,7 +150,7 @@ fn replica_with_readers_is_reported_during_a_full_sync_that_makes_progress() {
 
     let summary = &checked.finding(LINK).summary;
     assert!(summary.ends_with("Clients read from this replica, and get old values."), "{summary}");
-    checked.assert_steps(LINK, &["Send the reads", "Find out what limits", "Let the sync finish"]);
+    checked.assert_steps(LINK, &["Send the reads", "Find out what slows", "Let the sync finish"]);
 }
 
 #[test]
@@ -187,7 +190,7 @@ fn child_without_a_counter_gets_the_time_that_its_dataset_needs() {
     let polls = poll_sync(&mut start_sync(), 0..34, save_silently);
 
     assert!(polls[..30].iter().all(|poll| poll.is_clear(LINK)));
-    polls[33].assert_steps(LINK, &["Find out what limits", "Let the sync finish"]);
+    polls[33].assert_steps(LINK, &["Find out what slows", "Let the sync finish"]);
 }
 
 /// A replica whose link is back after 100 seconds, in which 200 kB were written.

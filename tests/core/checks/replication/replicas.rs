@@ -27,7 +27,7 @@ fn replica_orphaned() {
     assert!(analyze(&apart).findings("replica_orphaned").is_empty());
     let dead =
         healthy().kill("m1").seen_by_all("m1", FailureFlag::Fail).link("r1", Link::Down { seconds: 20 });
-    assert_eq!(evidence(analyze(&dead).finding("replica_orphaned"), "fate"), "is failed by quorum");
+    assert_eq!(evidence(analyze(&dead).finding("replica_orphaned"), "fate"), "is flagged as FAIL");
     // The primary belongs to another cluster.
     let mut analyzer = Analyzer::new();
     analyzer.others = vec![(Arc::from("other"), Arc::new([gone.id("x1")].into()))];

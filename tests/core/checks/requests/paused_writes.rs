@@ -65,7 +65,7 @@ fn blocked_writes_page_until_a_write_succeeds() {
     assert_eq!(checked.firing(), [CODE]);
     assert_eq!(
         checked.finding(CODE).summary,
-        "Writes paused on 10.0.0.1:6379 by CLIENT PAUSE: those to its 5461 slots hang."
+        "Writes paused on 10.0.0.1:6379 by CLIENT PAUSE: writes to its 5461 slots hang."
     );
     assert_eq!(evidence(checked.finding(CODE), "paused_clients"), "3");
     assert_eq!(primary.poll(12, 0, &clients).is_due(CODE), Some(true));

@@ -79,8 +79,8 @@ fn replica_with_fewer_databases_than_its_primary_is_reported() {
     let checked = poll_once(&lacking);
     assert_eq!(
         checked.finding("config_drift").summary,
-        "Replica 10.0.0.4:6379 has cluster-databases 1 and its primary 10.0.0.1:6379 has 4. So the replica applies the writes \
-         for the databases that it lacks to a wrong database. The primary has 50 keys in these databases."
+        "Replica 10.0.0.4:6379 has cluster-databases 1 and its primary 10.0.0.1:6379 has 4. So the replica lacks some databases, \
+         and applies their writes to a wrong database. The primary has 50 keys in these databases."
     );
     checked.assert_steps(
         "config_drift",

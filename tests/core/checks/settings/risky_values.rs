@@ -74,7 +74,7 @@ fn output_buffer_must_hold_the_writes_of_a_full_sync_of_this_dataset() {
     assert!(poll_written_shard(25_000_000, |cluster, _| cluster).is_clear("config_risky"));
     let large = poll_written_shard(2_000_000_000, |cluster, _| cluster);
     let summary = &large.finding("config_risky").summary;
-    assert!(summary.contains("cut off at 268.4 MB, a full sync of about 40"), "{summary}");
+    assert!(summary.contains("disconnected at 268.4 MB, but a full sync of about 40"), "{summary}");
     let commands = commands(&large, "config_risky").join("\n");
     assert!(commands.contains("client-output-buffer-limit"), "{commands}");
     assert!(!commands.contains("maxmemory") && !commands.contains("repl-backlog-size"), "{commands}");

@@ -209,7 +209,7 @@ fn rejected_login_of_a_replica_is_repaired_by_its_password() {
     let refused = analyze_second(&poll("10"), &poll("25").later(POLL));
     refused.assert_steps(
         "replica_link_down",
-        &["Give `10.0.0.4:6379` the password of `10.0.0.1:6379` as `masterauth`"],
+        &["Set `masterauth` on `10.0.0.4:6379` to the password of `10.0.0.1:6379`"],
     );
 }
 
@@ -265,6 +265,10 @@ fn maxmemory_is_recommended_only_if_the_host_has_room() {
         let checked = written(&cluster, 0);
 
         assert_eq!(commands(&checked, "config_risky").concat().contains("SET maxmemory"), has_room, "{host}");
-        assert_eq!(steps(&checked, "config_risky")[0].text.contains("no room"), !has_room, "{host}");
+        assert_eq!(
+            steps(&checked, "config_risky")[0].text.starts_with("Give the hosts"),
+            !has_room,
+            "{host}"
+        );
     }
 }

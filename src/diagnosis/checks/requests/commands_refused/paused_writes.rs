@@ -20,7 +20,7 @@ fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
     let end =
         remaining.map_or_else(String::new, |seconds| format!(" for another {}", format_seconds(seconds)));
     let headline = format!(
-        "Writes paused on {owner} by CLIENT PAUSE: those to its {} hang{end}.",
+        "Writes paused on {owner} by CLIENT PAUSE: writes to its {} hang{end}.",
         format_count(owner.slots.len(), "slot")
     );
 

@@ -49,13 +49,13 @@ pub(super) static RULES: [Rule; 5] = [
     },
     Rule {
         setting: BACKLOG_SIZE,
-        set: "twice the bytes that the shard is written in the longest break that should not cost a full sync",
+        set: "twice the writes of the longest break that a link should survive without a full sync",
         costs: "that much memory on every node, which counts towards maxmemory; before Redis 7.0 the backlog is empty at first",
         find_risk: find_backlog_risk,
     },
     Rule {
         setting: OUTPUT_BUFFER_LIMIT,
-        set: "for replicas more than the backlog, and than the shard is written while a full sync runs",
+        set: "for replicas: more than the backlog, and more than the writes during a full sync",
         costs: "up to that much memory per replica while it syncs",
         find_risk: find_output_buffer_risk,
     },
@@ -67,7 +67,7 @@ pub(super) static RULES: [Rule; 5] = [
     },
     Rule {
         setting: MIN_REPLICAS,
-        set: "fewer than each primary has replicas, on all nodes; or add a replica to each primary",
+        set: "less than the number of replicas of each primary, on all nodes, or add a replica to each primary",
         costs: "a primary that is cut off from its replicas accepts writes that a failover loses",
         find_risk: find_min_replicas_risk,
     },
@@ -162,8 +162,11 @@ fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<
         format!("a full sync of about {}", format_seconds(sync.seconds))
     });
     let changes = enlarge_buffers_for_sync(context, node.member, 0, sync.map_or(0, |sync| sync.written));
-    let why =
-        format!("replicas are cut off at {}, {what} takes {}", format_bytes(limit), format_bytes(needed));
+    let why = format!(
+        "replicas are disconnected at {}, but {what} needs {}",
+        format_bytes(limit),
+        format_bytes(needed)
+    );
     (!changes.is_empty()).then_some(Risk::with_changes(why, changes))
 }
 
@@ -173,9 +176,9 @@ fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
     let mut others = context.replying_nodes().filter_map(|node| node.snapshot.unsigned_setting(NODE_TIMEOUT));
     let safe = others.find(|timeout| SAFE_NODE_TIMEOUTS.contains(timeout)).unwrap_or(DEFAULT);
     let why = if own < *SAFE_NODE_TIMEOUTS.start() {
-        format!("{own} ms: a fork or a slow script looks like a failure")
+        format!("at {own} ms, a fork or a slow script looks like a failure")
     } else {
-        format!("{own} ms: a failover waits that long, and a cut-off primary takes writes that will be lost")
+        format!("a failover waits for {own} ms, and a cut-off primary takes writes that will be lost")
     };
     Some(Risk::with_changes(why, change_on_all(&[node], NODE_TIMEOUT, safe)))
 }
@@ -190,7 +193,9 @@ fn find_min_replicas_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
     let nodes = context.replying_nodes().collect_vec();
     let owners = nodes.iter().filter(|node| node.member.owns_slots());
     let fewest = owners.map(|node| replicas_of(context.view, node.member).count() as u64).min().unwrap_or(0);
-    let why =
-        format!("{wanted} of {replicas} must be connected: no writes while one is down, or after a failover");
+    let why = format!(
+        "writes need {} and the primary has {replicas}, so they fail while a replica is down and after a failover",
+        format_count(wanted, "replica")
+    );
     Some(Risk::with_changes(why, change_on_all(&nodes, MIN_REPLICAS, fewest.saturating_sub(1))))
 }
