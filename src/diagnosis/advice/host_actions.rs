@@ -12,8 +12,8 @@ pub static ACTION_KINDS: &[ActionKind] = &[
     ActionKind {
         name: "configure",
         meaning: "Change a configuration file, a manifest or a setting of the host.",
-        in_kubernetes: "change the manifest of the pod, or the machine that runs it; inside the pod, only changes on its volume \
-            last",
+        in_kubernetes: "change the manifest of the pod, or the machine that runs it. A change inside the pod lasts only on \
+            its volume",
     },
     ActionKind {
         name: "copy_data_directory",
@@ -43,7 +43,7 @@ pub static ACTION_KINDS: &[ActionKind] = &[
     ActionKind {
         name: "keep_stopped",
         meaning: "Stop the server if it runs, and keep everything from starting it.",
-        in_kubernetes: "keep its volume claims, and take a snapshot of them; if the pod exists, stop it with `kubectl set image`, \
+        in_kubernetes: "keep its volume claims, and take a snapshot of them. If the pod exists, stop it with `kubectl set image`, \
             as \"Work on pods\" in the procedures shows",
     },
     ActionKind {
@@ -64,13 +64,13 @@ pub static ACTION_KINDS: &[ActionKind] = &[
     ActionKind {
         name: "resume",
         meaning: "If the server runs, remove what blocks it. Do not start or restart it.",
-        in_kubernetes: "do not delete the pod; `kubectl describe pod` shows its state and its host; if the pod does not exist, \
+        in_kubernetes: "do not delete the pod. `kubectl describe pod` shows its state and its host. If the pod does not exist, \
             scale its StatefulSet up again",
     },
     ActionKind {
         name: "resume_or_start",
         meaning: "The same, but start the server if it does not run.",
-        in_kubernetes: "do not delete a pod that runs; `kubectl describe pod` shows why it does not; if the pod does not exist, \
+        in_kubernetes: "do not delete a pod that runs. `kubectl describe pod` shows why a pod does not run. If the pod does not exist, \
             scale its StatefulSet up again",
     },
     ActionKind {
@@ -81,7 +81,7 @@ pub static ACTION_KINDS: &[ActionKind] = &[
     ActionKind {
         name: "start",
         meaning: "Start the server with its own data directory, unless it runs.",
-        in_kubernetes: "Kubernetes starts it with its volume; `kubectl describe pod` shows what prevents that; if the pod does \
+        in_kubernetes: "Kubernetes starts it with its volume. `kubectl describe pod` shows what prevents the start. If the pod does \
             not exist, scale its StatefulSet up again",
     },
     ActionKind {
@@ -93,7 +93,7 @@ pub static ACTION_KINDS: &[ActionKind] = &[
     ActionKind {
         name: "start_empty",
         meaning: "Move the data directory of a stopped server away, and start the server without it.",
-        in_kubernetes: "mount each of its volume claims in another pod, and move the files into a new directory there; then \
+        in_kubernetes: "mount each of its volume claims in another pod, and move the files into a new directory there. Then \
             delete the stopped pod",
     },
     ActionKind {
