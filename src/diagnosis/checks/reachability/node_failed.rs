@@ -75,7 +75,9 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         ),
         Some((takeover, service)) => (
             format!("Failed {role} {member}: {takeover}."),
-            format!("{service}{work} The shard has one copy less; {flags}."),
+            format!(
+                "{service}{work} The shard has one copy less. {flagging} the old primary as FAIL{state}."
+            ),
         ),
         None => (format!("Failed {role} {member}: {flags}."), work),
     };

@@ -217,7 +217,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     // The node comes first, since the steps are about it.
     let share = format_percent(slots.share());
     let is_dead = is_dead_shard(context.view, owner);
-    let loss = if is_dead { "is down; its shard has no live node" } else { state };
+    let loss = if is_dead { "is down, and its shard has no live node" } else { state };
     if is_dead {
         finding.magnitude += DEAD_SHARD_MAGNITUDE;
     }

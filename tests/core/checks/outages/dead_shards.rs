@@ -100,7 +100,7 @@ fn dead_shard_comes_before_a_larger_shard_that_has_a_replica() {
 
     assert_eq!(
         read_page(&checked, "slots_uncovered"),
-        "10.0.0.4:6379 is down; its shard has no live node: 17 % of the slots are uncovered."
+        "10.0.0.4:6379 is down, and its shard has no live node: 17 % of the slots are uncovered."
     );
 }
 

@@ -55,7 +55,7 @@ fn assert_same_everywhere(checked: &CheckedPoll, sentence: &str, command: &str) 
 
 #[test]
 fn killed_shard_is_named_with_the_reason_why_all_commands_fail() {
-    let down = "10.0.0.1:6379 is down; its shard has no live node: 33 % of the slots are uncovered.";
+    let down = "10.0.0.1:6379 is down, and its shard has no live node: 33 % of the slots are uncovered.";
     let verdict = |checked: &CheckedPoll| page(checked).id("verdict").unwrap().text.clone();
     for save in ["", "3600 1"] {
         let checked = poll_until(60, |seconds| match seconds {

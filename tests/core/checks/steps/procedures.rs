@@ -162,7 +162,7 @@ fn replica_of_an_emptied_primary_is_saved_and_the_decision_counts_the_missing_ke
 
     assert!(has_command(&checked, "replica_link_down", "repair save 10.0.0.4:6379"));
     assert!(!has_command(&checked, "replica_link_down", "promote"));
-    assert!(decision.contains("its shard lacks at least 16,") && decision.contains("deleted"), "{decision}");
+    assert!(decision.contains("Its shard lacks at least 16,") && decision.contains("deleted"), "{decision}");
 }
 
 #[test]

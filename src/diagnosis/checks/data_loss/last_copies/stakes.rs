@@ -21,13 +21,13 @@ pub(super) fn describe_stakes(context: &Context<'_>, node: &Member) -> String {
         && value.missed_deletes > 0
     {
         let deletes = format_count(value.missed_deletes, "delete command");
-        text += &format!(", and has missed about {deletes} so far");
+        text += &format!(". It has missed about {deletes} so far");
     }
 
     if let Some(served) = receiver.and_then(Member::count_shard_keys)
         && served < keys
     {
-        text += &format!("; its shard lacks at least {}", format_keys(keys - served));
+        text += &format!(". Its shard lacks at least {}", format_keys(keys - served));
     }
     text
 }

@@ -36,7 +36,7 @@ pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -
 fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u64) -> Finding {
     let headline = format!("{} on {member}.", format_count(keys, "orphaned key"));
     let details = format!(
-        "It has kept {} when its shard lost {}. Clients find {} there, so it may have the last copy of some.",
+        "It has kept {} when its shard lost {}. Clients find {} at the owner. So this node may have the last copy of some keys.",
         choose_form(keys, "this key", "them"),
         choose_form(slots.len(), "the slot", "the slots"),
         format_count(keys_at_owners, "key")
