@@ -8,6 +8,7 @@ from typing import NamedTuple
 from lab import Json
 
 RESTORE_DECISION = "Decide whether to restore"
+CHOICE_OF_COPY = "Decide which copy is newer"
 RESTORES = re.compile(r"repair (?:restore|move-orphans) |repair rejoin (?!.*--no-restore)|--if-lost|--primary-is-emptied")
 
 
@@ -20,6 +21,10 @@ class ShownStep(NamedTuple):
 
 def is_restore_decision(step: Json) -> bool:
     return bool(step["text"].startswith(RESTORE_DECISION))
+
+
+def is_choice_of_copy(step: Json) -> bool:
+    return bool(step["text"].startswith(CHOICE_OF_COPY))
 
 
 def is_flush_question(step: Json) -> bool:
@@ -56,5 +61,6 @@ def find_commands(decision: Json, shown: list[ShownStep]) -> list[str]:
         texts = [text.replace("`", "").split() for text in (decision["text"], step.text)]
         return difflib.SequenceMatcher(None, texts[0], texts[1]).ratio()
 
-    candidates = [step for step in shown if step.text.startswith(RESTORE_DECISION)]
+    beginning = CHOICE_OF_COPY if is_choice_of_copy(decision) else RESTORE_DECISION
+    candidates = [step for step in shown if step.text.startswith(beginning)]
     return max(candidates, key=measure_similarity).commands if candidates else []

@@ -1,7 +1,8 @@
 """A literal, tired operator: does what the keys of the steps ask for, and thinks no further.
 
 It follows `action`, `nodes`, `commands` and `must_succeed`. It ends a list when a step that must succeed fails. It runs no
-command that is a choice, except a restore that the scenario wants. For BACKUP_HOST, it starts a temporary server from the newest
+command that is a choice, except a restore that the scenario wants, and the promotion of a replica with the newer files.
+For BACKUP_HOST, it starts a temporary server from the newest
 copy of each shard. For NEW_HOST, it starts an empty server. It has no backup unless the scenario makes one.
 """
 
@@ -13,7 +14,7 @@ from pathlib import Path
 import lab
 from calls import Call
 from decision_testbed import DecisionTestbed
-from decisions import find_commands, is_flush_question, is_restore_decision, list_undecided_restores
+from decisions import find_commands, is_choice_of_copy, is_flush_question, is_restore_decision, list_undecided_restores
 from exporter import findings, list_open, name_of, read_shown_steps
 from lab import Json, Node
 from markers import markers_in, markers_loaded_from, markers_saved_in, slot_of
@@ -74,6 +75,7 @@ class Operator:
         self.steps = self.commands = 0
         self.obstacle = ""  # what the present list has asked for that nobody can do
         self.only_sets_back = False
+        self.not_promoted: set[Node] = set()  # replicas whose primary has the newer copy
         self.has_declined_restore = False
 
     def markers_in_copies(self) -> set[str]:
@@ -183,6 +185,14 @@ class Operator:
             self.decide_on_restore(step)
             return True
 
+        if is_choice_of_copy(step):
+            self.choose_copies(step)
+            return True
+
+        if any(map(self.promotes_older_copy, step["commands"])):
+            self.note("    left out: the primary has the newer copy")
+            return True
+
         if is_flush_question(step) and self.testbed.flushed_on_purpose:
             self.note("    the flush was intended")
             return False
@@ -209,6 +219,29 @@ class Operator:
                     continue
                 self.fill_in_and_run(f"{line} --yes", step)  # a person would answer on the terminal
         time.sleep(2)
+
+    def choose_copies(self, step: Json) -> None:
+        """Compares the times of both copies in each shard. The step names first the primaries, and then their replicas."""
+        testbed = self.testbed
+        primary_names, replica_names = step["text"].split(". ")[0].split(", or the ")
+        promotions = [self.terminal.read(f"{line} --yes") for line in find_commands(step, read_shown_steps())]
+
+        for primary in self.within_reach(primary_names):
+            for replica in [node for node in self.within_reach(replica_names) if node.shard == primary.shard]:
+                is_primary_newer = testbed.find_time_of_copy(primary) >= testbed.find_time_of_copy(replica)
+                self.note(f"    decision: node {primary.index if is_primary_newer else replica.index} has the newer copy")
+
+                if is_primary_newer and not promotions:
+                    self.not_promoted.add(replica)
+                    self.start(primary.ip)
+                if promotions and not is_primary_newer:
+                    self.start(replica.ip)
+                    for call in [part for it in promotions for part in it.parts or [it] if replica in part.nodes]:
+                        self.run(call, step)
+        time.sleep(2)
+
+    def promotes_older_copy(self, line: str) -> bool:
+        return "repair promote" in line and not self.not_promoted.isdisjoint(self.testbed.named(line.partition("--replaces")[0]))
 
     def by_hand(self, step: Json) -> bool:
         if any("NEW_HOST" in line for line in step["commands"]):

@@ -16,7 +16,7 @@ from redis.connection import AbstractConnection
 
 import lab
 from lab import Node
-from markers import MARKER, markers_in, slot_of
+from markers import MARKER, list_data_files, markers_in, slot_of
 from shape import Shape, make_certificates, name_tls_files
 
 NETWORK = """add set ip lab lose { type ipv4_addr; }; add set ip lab cut { type ipv4_addr; }
@@ -67,6 +67,7 @@ class Testbed(lab.Lab):
         self.without_volume: set[Node] = set()
         self.frozen: set[Node] = set()
         self.blocked: set[tuple[Node, str]] = set()
+        self.down_at: dict[Node, float] = {}  # when a node was first stopped or disconnected since its last start
         self.memory: dict[Node, set[str]] = {}
         self.unassigned: list[tuple[Node, range]] = []
         self.crashes: list[str] = []
@@ -152,6 +153,7 @@ class Testbed(lab.Lab):
     def do_down(self, node: Node, how: str) -> None:
         self.in_memory(node)
         self.excuse_settings(node)
+        self.down_at.setdefault(node, time.time())
         if how == "kill":
             self.stop(node, signal.SIGKILL)
         elif how == "stop":
@@ -187,6 +189,8 @@ class Testbed(lab.Lab):
 
     def do_start(self, node: Node) -> None:
         super().do_start(node)
+        if self.replies_with_primary(node):
+            self.down_at.pop(node, None)
         self.ids[node("CLUSTER", "MYID")] = node
 
     def do_move(self, node: Node, ip: str = "") -> None:
@@ -295,6 +299,21 @@ class Testbed(lab.Lab):
 
     def replies(self, node: Node) -> bool:
         return self.runs(node) and node not in self.frozen and (node, "lose") not in self.blocked
+
+    def replies_with_primary(self, node: Node) -> bool:
+        """Whether a node and its mate can reach each other."""
+        pair = {node, self.mate(node)}
+        return all(map(self.replies, pair)) and pair.isdisjoint(blocked for blocked, _ in self.blocked)
+
+    def find_time_of_copy(self, node: Node) -> float:
+        """The time of the newest write that a node may have: in its memory if it runs, and otherwise in its files."""
+        linked_until = self.down_at.get(node, time.time())
+        if self.runs(node):
+            return linked_until
+
+        files = list_data_files(node.dir, is_aof=True) + list_data_files(node.dir, is_aof=False)
+        saved_at = max((file.stat().st_mtime for file in files if file.exists()), default=0)
+        return min(saved_at, linked_until)
 
     def ask(self, node: Node, *words: object) -> Any:
         """Asks through the node's local socket, and again if the machine was too busy. The reply is empty if there is none."""

@@ -3,8 +3,8 @@
 mod already_so;
 mod calculated_settings;
 mod command_lines;
-mod failed_starts;
 mod consequences;
+mod failed_starts;
 mod first_steps;
 mod followed_lists;
 mod former_owners;
