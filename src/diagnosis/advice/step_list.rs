@@ -36,6 +36,10 @@ const SLOTS_FIRST: &str = "Follow [slots_uncovered](slots_uncovered.md) for the 
 /// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
 
+/// Precedes the first decision on a restore, while slots are unassigned.
+const OWNERS_FIRST: &str = "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step. A restore \
+                            fails for keys whose slot has no owner.";
+
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
 
@@ -56,6 +60,8 @@ pub(super) struct StepList<'a> {
     last_promotion: Option<usize>,
     /// Whether settings that the list changes only for a while must stay as they are.
     skips_settings: bool,
+    /// Whether slots are unassigned, and no step gives them an owner before a restore.
+    needs_owners_warning: bool,
     needs_split_brain_warning: bool,
     /// Whether the list leaves it to another check to bring back the quorum, and has no step for that yet.
     may_need_quorum_warning: bool,
@@ -77,6 +83,10 @@ impl<'a> StepList<'a> {
             last_saving: None,
             last_promotion: None,
             skips_settings: false,
+            needs_owners_warning: !view.coverage.unassigned.is_empty()
+                && !view.is_pasted
+                && !check.is(&SLOTS_UNCOVERED)
+                && !check.steps.ends_split_brain,
             needs_split_brain_warning: !check.steps.ends_split_brain && has_unsaved_loser(finding, view),
             may_need_quorum_warning: !check.steps.restores_votes && view.facts.has_gossip && !view.is_pasted,
             may_need_slots_warning: leaves_unassigned_slots(check, finding, view),
@@ -303,6 +313,12 @@ impl<'a> StepList<'a> {
             let warning = Step { text: QUORUM_FIRST.to_owned(), commands: Vec::new() };
             self.steps.push(MarkedStep::new(warning, self.operation));
             self.may_need_quorum_warning = false;
+        }
+
+        if template.sends == Some("RESTORE") && self.needs_owners_warning {
+            let warning = Step { text: OWNERS_FIRST.to_owned(), commands: Vec::new() };
+            self.steps.push(MarkedStep::new(warning, self.operation));
+            self.needs_owners_warning = false;
         }
     }
 
