@@ -8,12 +8,13 @@ use super::procedures::{
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
+use super::warnings::Warnings;
 use super::{placeholders, pods, replacements, starts};
-use crate::checks::{Check, SLOTS_UNCOVERED};
+use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::service::ServiceFacts;
-use rce_cluster::shard::{Presence, find_root, would_take_unassigned_slots};
+use rce_cluster::shard::{Presence, find_root};
 
 /// The role of the nodes that a step on a host brings back or may start.
 const RETURNING: &str = "RETURNING";
@@ -21,24 +22,8 @@ const RETURNING: &str = "RETURNING";
 /// A role that is never assigned, for an argument without nodes.
 const NONE: &str = "NONE";
 
-/// Precedes a step of any other check that would end a split brain, in whichever shard.
-const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
-                                again, the losing primary deletes its writes.";
-
-/// Precedes the first step that needs a quorum, while there is none.
-const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next step, which fails while too few primaries reach \
-                            each other.";
-
-/// Precedes the first step that can bring back a replaced primary, while slots are unassigned.
-const SLOTS_FIRST: &str = "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step. A former primary \
-                           would take these slots when it returns, and serve its old keys.";
-
 /// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
-
-/// Precedes the first decision on a restore, while slots are unassigned.
-const OWNERS_FIRST: &str = "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step. A restore \
-                            fails for keys whose slot has no owner.";
 
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
@@ -60,13 +45,7 @@ pub(super) struct StepList<'a> {
     last_promotion: Option<usize>,
     /// Whether settings that the list changes only for a while must stay as they are.
     skips_settings: bool,
-    /// Whether slots are unassigned, and no step gives them an owner before a restore.
-    needs_owners_warning: bool,
-    needs_split_brain_warning: bool,
-    /// Whether the list leaves it to another check to bring back the quorum, and has no step for that yet.
-    may_need_quorum_warning: bool,
-    /// Whether the list leaves unassigned slots to another finding, and has no step for that yet.
-    may_need_slots_warning: bool,
+    warnings: Warnings,
     has_ended: bool,
 }
 
@@ -83,13 +62,7 @@ impl<'a> StepList<'a> {
             last_saving: None,
             last_promotion: None,
             skips_settings: false,
-            needs_owners_warning: !view.coverage.unassigned.is_empty()
-                && !view.is_pasted
-                && !check.is(&SLOTS_UNCOVERED)
-                && !check.steps.ends_split_brain,
-            needs_split_brain_warning: !check.steps.ends_split_brain && has_unsaved_loser(finding, view),
-            may_need_quorum_warning: !check.steps.restores_votes && view.facts.has_gossip && !view.is_pasted,
-            may_need_slots_warning: leaves_unassigned_slots(check, finding, view),
+            warnings: Warnings::new(check, finding, view),
             has_ended: false,
         }
     }
@@ -271,7 +244,9 @@ impl<'a> StepList<'a> {
             marked.step.commands.retain(|command| command.line.is_empty());
         }
 
-        self.add_warnings(template, roles);
+        for text in self.warnings.take_due(template, roles, &self.progress, self.view) {
+            self.steps.push(MarkedStep::new(Step { text, commands: Vec::new() }, self.operation));
+        }
         if template.moves_slots {
             self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
         }
@@ -293,33 +268,6 @@ impl<'a> StepList<'a> {
 
         self.has_ended = template.ends_list;
         self.steps.push(marked);
-    }
-
-    /// Adds the warnings that another runbook must be followed before this step. A list has each warning at most once.
-    fn add_warnings(&mut self, template: &StepTemplate<'_>, roles: &Finding) {
-        if self.may_need_slots_warning && can_return_former_owner(template, roles, self.view) {
-            let warning = Step { text: SLOTS_FIRST.to_owned(), commands: Vec::new() };
-            self.steps.push(MarkedStep::new(warning, self.operation));
-            self.may_need_slots_warning = false;
-        }
-
-        if template.reconnects_nodes && self.needs_split_brain_warning {
-            let warning = Step { text: SAVE_LOSER_FIRST.to_owned(), commands: Vec::new() };
-            self.steps.push(MarkedStep::new(warning, self.operation));
-            self.needs_split_brain_warning = false;
-        }
-
-        if template.needs_quorum && self.may_need_quorum_warning && !self.progress.has_quorum(self.view) {
-            let warning = Step { text: QUORUM_FIRST.to_owned(), commands: Vec::new() };
-            self.steps.push(MarkedStep::new(warning, self.operation));
-            self.may_need_quorum_warning = false;
-        }
-
-        if template.sends == Some("RESTORE") && self.needs_owners_warning {
-            let warning = Step { text: OWNERS_FIRST.to_owned(), commands: Vec::new() };
-            self.steps.push(MarkedStep::new(warning, self.operation));
-            self.needs_owners_warning = false;
-        }
     }
 
     /// The commands of a step, followed by its host. `None` if the step has commands, and none of them is needed.
@@ -475,31 +423,6 @@ fn mark_step(step: &mut MarkedStep, procedure: &'static str, effect: &StepEffect
         };
     }
     step.procedures.insert(0, procedure);
-}
-
-/// Whether slots have two primaries, neither of which the steps for a finding save.
-fn has_unsaved_loser(finding: &Finding, view: &ClusterView) -> bool {
-    let saved = finding.nodes_with_role(role::ENDANGERED).iter().filter_map(|id| view.member(*id));
-    !saved.fold(view.coverage.conflicting.clone(), |left, node| left.difference(&node.slots)).is_empty()
-}
-
-/// Whether slots are unassigned, and a finding is not the one whose steps assign them.
-fn leaves_unassigned_slots(check: &Check, finding: &Finding, view: &ClusterView) -> bool {
-    let assigns_them = check.is(&SLOTS_UNCOVERED) && finding.subject.nodes.is_empty();
-    !view.coverage.unassigned.is_empty() && !view.is_pasted && !assigns_them
-}
-
-/// Whether a step can bring back a primary that would take unassigned slots. A repair of the network can reconnect any node that runs.
-fn can_return_former_owner(template: &StepTemplate<'_>, roles: &Finding, view: &ClusterView) -> bool {
-    let mut nodes = Vec::new();
-    if template.action.is_some_and(|name| starts::is_start(name) || template.reconnects_nodes) {
-        nodes = placeholders::find_named_nodes(template.text, roles, view);
-    }
-    if template.reconnects_nodes {
-        nodes.extend(view.primaries().filter(|node| !view.is_stopped(node)));
-    }
-
-    nodes.iter().any(|node| would_take_unassigned_slots(view, node))
 }
 
 /// Whether a setting can be changed only in the configuration file.

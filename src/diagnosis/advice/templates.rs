@@ -35,6 +35,7 @@ pub(super) struct StepTemplate<'a> {
     pub(super) is_choice: bool,
     pub(super) outlasts_finding: bool,
     pub(super) needs_quorum: bool,
+    pub(super) saves_replica: bool,
     pub(super) keeps_stopped: Option<&'a str>,
     pub(super) moves_slots: bool,
     pub(super) ends_list: bool,
@@ -103,6 +104,8 @@ impl<'a> StepTemplate<'a> {
                 step.outlasts_finding = true;
             } else if mark == "needs a quorum" {
                 step.needs_quorum = true;
+            } else if mark == "saves a replica" {
+                step.saves_replica = true;
             } else if let Some(server) =
                 mark.strip_prefix("keeps ").and_then(|rest| rest.strip_suffix(" stopped"))
             {

@@ -80,6 +80,20 @@ fn replica_that_still_has_the_keys_is_named_and_its_sync_is_stopped() {
 }
 
 #[test]
+fn unassigned_slots_get_an_owner_before_the_restore() {
+    let before = filled(1);
+    let emptied = restarted(before.clone(), "m1", 0).link("r1", Link::Down { seconds: 3 });
+    let find_step_before_restore = |after: Cluster| {
+        let steps = analyze(&after).shown_steps("data_lost");
+        let decision = steps.iter().position(|step| step.starts_with("Decide whether to restore")).unwrap();
+        steps[decision - 1].clone()
+    };
+
+    assert!(find_step_before_restore(emptied.clone().unassign(0..=499)).contains("slots_uncovered"));
+    assert!(!find_step_before_restore(emptied).contains("slots_uncovered"));
+}
+
+#[test]
 fn data_is_lost_when_a_replica_without_the_keys_takes_over() {
     let before = with_keys(filled(1), "r1", 3);
     let after = before.clone().kill("m1").promote("r1");
