@@ -149,7 +149,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
             serving.push(owner);
         } else if is_working {
             return Err(Stop::Refuse(format!("{owner} owns the slots {taken}, and works.")));
-        } else if Some(owner.id) != request.from {
+        } else if Some(owner.id) != request.from && !has_lost_to_heir(view, request, owner, &taken) {
             return Err(Stop::Refuse(format!(
                 "{owner} owns the slots {taken}. Bring it back, promote its replica, or name it with --from."
             )));
@@ -167,6 +167,12 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
         )));
     }
     Ok(wanted)
+}
+
+/// Whether the node of `--to` has these slots already, with a higher epoch than a primary that is cut off and still claims them.
+fn has_lost_to_heir(view: &ClusterView, request: &Request, claimant: &Member, slots: &SlotSet) -> bool {
+    let Some(heir) = request.to.and_then(|id| view.member(id)) else { return false };
+    heir.config_epoch > claimant.config_epoch && slots.difference(&heir.slots).is_empty()
 }
 
 /// The node of `--to`, or else the only one with keys, or else the one that lacks these slots. No other node may have keys in the
