@@ -176,6 +176,9 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     let browser = &stage.browser;
     let (cut, candidate) = (cluster.primary(0), cluster.replica(0));
     set(cluster, cut, "cluster-node-timeout", "60000");
+    // Its commands lack the temporary path of a configuration file, so the pictures show its page.
+    let flags = ["--cluster.name", "orders", "--poll.interval", "1s", candidate];
+    let without_file = Exporter::with_flags_through(&[], &flags);
     stage.open("/clusters/orders");
     bus.isolate(&[cut]);
     stage.wait_for_finding("split_brain");
@@ -223,10 +226,15 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     browser.look(PHONE.0, PHONE.1, false);
     let bottom = format!("document.querySelector({button:?}).getBoundingClientRect().bottom + scrollY");
     assert!(browser.eval(&bottom).as_f64().unwrap() < PHONE.1.into(), "the first command needs scrolling");
+
+    browser.open(&format!("http://{}/clusters/orders", without_file.address));
+    stage.wait_for_finding("split_brain");
+    assert!(!browser.text("#findings").contains("--config.file"), "{}", browser.text("#findings"));
     stage.save_screenshot("page-split-brain-phone", "body", "#check-split_brain li + li");
     browser.look(DESKTOP.0, DESKTOP.1, false);
     stage.save_screenshot("page-split-brain", "body", "#check-split_brain + *");
     stage.save_screenshot("page-split-brain-views", "#slots", "#shards");
+
     stage.open("/");
     stage.check_and_save("page-fleet", &[""]);
     stage.open("/clusters/orders");
