@@ -84,7 +84,7 @@ fn replica_with_fewer_databases_than_its_primary_is_reported() {
     );
     checked.assert_steps(
         "config_drift",
-        &["Set `cluster-databases` to `4`", "Keep", "Move the RDB file", "Restart"],
+        &["Set `cluster-databases` to `4`", "Turn off automatic saves", "Move the RDB file", "Restart"],
     );
     let primary = checked.0.view.index_of(lacking.id("m1")).unwrap();
     let risks = StopSimulation::new(&checked.0).stop(&[primary]).risks;
