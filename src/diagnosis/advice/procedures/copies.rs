@@ -29,7 +29,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     }
 
     let (hiding, running): (Vec<_>, Vec<_>) =
-        running.into_iter().partition(|node| may_hide_keys(node, call.view));
+        running.into_iter().partition(|node| may_withhold_keys(node, call.view));
     let mut unheld = away.clone();
     unheld.retain(|node| call.has_role(node, role::MISSED_SLOT_MOVE) && !call.view.is_stopped(node));
 
@@ -42,7 +42,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
 }
 
 /// A replica gives out only the keys in the slots of its primary, and a primary gives out none in slots without an owner.
-fn may_hide_keys(node: &Member, view: &ClusterView) -> bool {
+fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
     if node.is_primary()
         && let Some(reply) = node.cluster_nodes()
     {
