@@ -11,7 +11,7 @@ use super::holds::{find_waiting_replicas, is_linked, may_lose_keys};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::shard::{is_better_copy, rank_replicas};
+use rce_cluster::shard::{find_key_shortage, is_better_copy, rank_replicas};
 
 /// The servers whose hold can concern this node: those of its shard, and the one that it copies, which may be in another shard or
 /// in no cluster.
@@ -64,6 +64,16 @@ pub fn find_newer_copy<'a>(view: &'a ClusterView, holders: &[Target], id: NodeId
     let node = view.member(id)?;
     let others = rank_replicas(view, list_endangered_nodes(view, holders));
     others.into_iter().find(|other| is_better_copy(view, other, node))
+}
+
+/// The primary of a node, if it has received all writes of that node and shows no loss of keys. A restore of the node's keys could then
+/// only undo deletions, as for a primary that has returned with an old snapshot.
+pub fn find_primary_with_all_writes(view: &ClusterView, id: NodeId) -> Option<&Member> {
+    let node = view.member(id)?;
+    let primary = view.primary_of(node)?;
+    let has_lost_keys = primary.has_run_flush() || find_key_shortage(primary, node).is_some();
+
+    if primary.has_history_of(node) && !has_lost_keys { Some(primary) } else { None }
 }
 
 /// Whether each replica without a link has asked its holder for a full sync. Until then it may still get a partial one.

@@ -1,11 +1,15 @@
 //! Shows the person what a restore would do, for a file that `rejoin` does not restore.
 
+use std::fs;
 use std::path::Path;
 
+use crate::key_file::file_writer::name_with_time;
 use crate::keys::missing::{count_missing_in_file, describe_missing};
 use crate::session::Session;
+use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::arguments::{Operation, Restore};
+use rce_diagnosis::operations::rejoin::find_primary_with_all_writes;
 
 /// Prints how many of the `keys` of a file the cluster lacks, and the command that restores them.
 pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64) {
@@ -19,4 +23,27 @@ pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64
         "No key is restored from it. {lack}. The keys that clients have deleted are among them. To add all missing keys, run:"
     ));
     session.print(format!("  $ {}", session.write_call(&Operation::Restore(restore))));
+}
+
+/// Renames the file of a node that has no writes of its own, so that the restore in the steps does not take it. Returns whether it has.
+pub(super) async fn set_aside_if_outdated(session: &Session, node: NodeId, path: &Path) -> bool {
+    let Some(primary) = find_primary_with_all_writes(&session.view, node) else { return false };
+
+    // A primary also deletes the keys of slots that it loses, and no client has asked for that.
+    let other_slots = SlotSet::all().difference(&primary.slots);
+    if count_missing_in_file(session, path, &other_slots).await != Some(0) {
+        return false;
+    }
+
+    let new_path = name_with_time(path, "outdated");
+    if fs::rename(path, &new_path).is_err() {
+        return false;
+    }
+
+    session.print(format!(
+        "{primary} has received all writes of that node. So a restore would only bring back keys that were deleted or evicted since. \
+         The file is kept as {}.",
+        new_path.display()
+    ));
+    true
 }

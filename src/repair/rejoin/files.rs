@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::decision::offer_restore;
+use super::decision::{offer_restore, set_aside_if_outdated};
 use crate::earlier_file::{EarlierFile, give_name_to_newer, require_similar_size};
 use crate::error::{RepairError, Result};
 use crate::key_file::file_writer::{KeyWriter, name_with_time};
@@ -128,6 +128,13 @@ impl<'a> Files<'a> {
             }
 
             let view = session.reach_cluster().await?;
+            let is_set_aside = self.arguments.no_restore
+                && set_aside_if_outdated(session, file.node, file.writer.name.as_ref()).await;
+            if is_set_aside {
+                self.written.pop();
+                continue;
+            }
+
             if let Some(newer) = find_newer_copy(&view, &self.holders, file.node) {
                 let name = &file.writer.name;
                 session.print(format!(

@@ -118,6 +118,29 @@ fn partial_sync_leaves_an_empty_file_in_place_of_an_earlier_incident() {
 }
 
 #[test]
+fn copy_without_writes_of_its_own_is_kept_and_not_offered() {
+    skip_without_server!();
+    let shard = Shard::new();
+    cut_link(&shard.cluster, shard.replica());
+    assert_eq!(shard.cluster.cli(shard.primary(), &["DEL", "{b}old1", "{b}old2"]), "2");
+
+    // The backlog no longer has the deletions, so the replica needs a full sync.
+    set(&shard.cluster, shard.primary(), "repl-backlog-size", "16kb");
+    for _ in 0..20 {
+        assert_eq!(shard.cluster.cli(shard.primary(), &["SET", "{b}old3", &"x".repeat(20_000)]), "OK");
+    }
+
+    shard.hold();
+    shard.reconnect();
+    shard.rejoin(0, "The file is kept as keys.outdated-");
+
+    shard.operator.run(&format!("restore keys {} --yes", shard.primary())).expect(0, "keys is empty");
+    assert_eq!(count_keys(&shard.cluster, shard.primary()), 98);
+    assert_eq!(fs::read_dir(shard.operator.path("")).unwrap().count(), 2);
+    shard.rejoin(0, "its link is up");
+}
+
+#[test]
 fn repeated_steps_keep_the_keys_of_the_first_call() {
     skip_without_server!();
     let shard = Shard::new();
