@@ -6,17 +6,19 @@ use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, cli, server};
 
-/// Creates the user `monitor` with the password `pw` and the recommended rights on all nodes. Returns the servers that the
-/// ACL line is for: the last one that this server accepts, because older servers do not know the newer commands.
+/// Creates the user `monitor` with the password `pw` and the recommended rights on all nodes. Older servers do not know the
+/// newer commands, so it tries each ACL line. Returns the name of the servers that the last accepted line is written for.
 pub(crate) fn add_monitor(cluster: &Cluster) -> &'static str {
     let mut taken = None;
     for (servers, since) in ACL_SERVERS {
         let line = acl_line(since).replace(">PASSWORD", ">pw");
         let words: Vec<_> = line.split_whitespace().collect();
-        if cluster.nodes().iter().all(|node| cluster.cli(node, &words) == "OK") {
+        let is_accepted = cluster.nodes().iter().all(|node| cluster.cli(node, &words) == "OK");
+        if is_accepted {
             taken = Some(servers);
         }
     }
+
     taken.expect("the server accepts a line")
 }
 
@@ -25,6 +27,7 @@ fn minimal_acl_allows_all_commands_of_the_exporter_and_no_others() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let first = cluster.primary(0);
     let taken = add_monitor(&cluster);
@@ -33,10 +36,12 @@ fn minimal_acl_allows_all_commands_of_the_exporter_and_no_others() {
         "poll: {{ slow_interval: 1s, sweep_interval: 1s }}\nclusters: [{{ name: e2e, seeds: [\"redis://monitor:pw@{first}\"] }}]\n"
     );
     let exporter = Exporter::with_file(&file);
+
     exporter.until("all nodes reply and their keys are counted", |s| {
         s.find("rediscluster_nodes_reachable", &[]) == Some(3.0)
             && s.find("rediscluster_check_unknown", &[("check", "orphaned_keys")]) == Some(0.0)
     });
+
     // For an open slot the exporter counts the keys.
     let to = cluster.cli(cluster.primary(1), &["CLUSTER", "MYID"]);
     assert_eq!(cluster.cli(first, &["CLUSTER", "SETSLOT", "0", "MIGRATING", &to]), "OK");
@@ -44,6 +49,7 @@ fn minimal_acl_allows_all_commands_of_the_exporter_and_no_others() {
         s.find("rediscluster_check_firing", &[("check", "migration_stalled")]) == Some(1.0)
     });
     exporter.fresh();
+
     let log = cluster.cli(first, &["ACL", "LOG"]);
     let refused: Vec<_> = log
         .lines()

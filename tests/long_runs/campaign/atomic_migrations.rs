@@ -12,7 +12,7 @@ use super::watched_clusters::{
 };
 use crate::common::real_servers::{Cluster, cli, id, set, skip};
 
-/// Number of keys in slot 0; with [`DELAY`] their snapshot takes ten seconds.
+/// Number of keys in slot 0. With [`SAVE_DELAY`] their snapshot takes ten seconds.
 const KEYS: usize = 2000;
 /// `rdb-key-save-delay`: microseconds for each key.
 const SAVE_DELAY: &str = "5000";
@@ -33,6 +33,7 @@ fn boot() -> Option<(Cluster, MigrationKind)> {
     let cluster = shape.conf("repl-timeout 10").boot();
     let source = cluster.primary(0);
     let knows = |words: &[&str]| !cluster.cli(source, words).starts_with("ERR");
+
     let kind = if knows(&["CLUSTER", "GETSLOTMIGRATIONS"]) {
         MigrationKind::Valkey
     } else if knows(&["CLUSTER", "MIGRATION", "STATUS", "ALL"]) {
@@ -41,21 +42,24 @@ fn boot() -> Option<(Cluster, MigrationKind)> {
         skip("Valkey 9 or Redis 8.4 as RCE_SERVER");
         return None;
     };
+
     for key in 0..KEYS / 100 {
         let words = (0..100).flat_map(|at| [format!("{{06S}}{}", key * 100 + at), "1".to_owned()]);
         let words: Vec<String> = std::iter::once("MSET".to_owned()).chain(words).collect();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         assert_eq!(cluster.cli(source, &words), "OK");
     }
+
     cluster.all(&["CONFIG", "SET", "rdb-key-save-delay", SAVE_DELAY]);
     Some((cluster, kind))
 }
 
-/// With all rights: one succeeds, one has a frozen target for a while, one fails.
+/// Plays three migrations with all rights: one succeeds, one has a frozen target for a while, and one fails.
 pub(crate) fn scenario(table: &Results) {
     let Some((cluster, kind)) = boot() else { return };
     let truth = ServerState::of(&[&cluster]);
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
     let both = [source, target];
 
@@ -66,6 +70,7 @@ pub(crate) fn scenario(table: &Results) {
     assert_eq!((evidence(&finding, "source"), evidence(&finding, "target")), (source.into(), target.into()));
     assert_eq!(evidence(&finding, "slots"), "0");
     act.allow("slot_maps_disagree", "node tables get the new owner one after the other");
+
     act.mark_repaired();
     act.expect_clear(|| {
         truth.owns(target, 0) && both.iter().all(|end| !kind.is_running(end)) && truth.is_healthy()
@@ -84,6 +89,7 @@ pub(crate) fn scenario(table: &Results) {
     act.allow("slots_uncovered", "the frozen node owns slots");
     act.allow("migration_slow", "it runs longer than the limit of this check");
     act.allow("slot_maps_disagree", "node tables get the new owner one after the other");
+
     act.mark_repaired();
     cluster.resume(source);
     act.expect_clear(|| {
@@ -102,18 +108,20 @@ pub(crate) fn scenario(table: &Results) {
     assert_eq!((evidence(&finding, "source"), evidence(&finding, "target")), (source.into(), target.into()));
     assert_eq!(evidence(&finding, "reasons"), "failed: 0");
     act.allow("migration_slow", "it ran longer than the limit of this check");
+
     act.mark_repaired();
     let reported_seconds = kind.cancel(&cluster, target);
     act.expect_clear_after(reported_seconds, || truth.is_healthy());
 }
 
-/// With the recommended rights, which on Redis do not include the log: running, done, cancelled, target full, source and
-/// target stopped, failed.
+/// Plays migrations with the recommended rights, which on Redis do not include the log of migrations. One each succeeds, is
+/// cancelled, has a full target, has a stopped source, has a stopped target, and fails.
 pub(crate) fn with_recommended_rights(table: &Results) {
     let Some((cluster, kind)) = boot() else { return };
     let truth = ServerState::of(&[&cluster]);
     add_monitor(&cluster);
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
     let config = exporter_config(&[("e2e", &format!("redis://monitor:pw@{source}"))], LIMITS);
     let stage = WatchedClusters::with_config(&cluster, &config, table);
     let both = [source, target];
@@ -128,12 +136,14 @@ pub(crate) fn with_recommended_rights(table: &Results) {
     let mut act = measure("running, then done");
     kind.start(&cluster, source, target);
     act.wait_until_visible(|| both.iter().all(|end| kind.is_running(end)));
+
     act.mark_repaired();
     act.expect_clear(|| truth.owns(target, 0) && is_over());
 
     let mut act = measure("cancelled");
     kind.start(&cluster, target, source);
     act.wait_until_visible(|| both.iter().all(|end| kind.is_running(end)));
+
     act.mark_repaired();
     kind.cancel_all(&cluster, target, source);
     act.expect_clear(is_over);
@@ -158,6 +168,7 @@ pub(crate) fn with_recommended_rights(table: &Results) {
             0
         }
     };
+
     act.mark_repaired();
     set(&cluster, source, "maxmemory", "0");
     act.expect_clear_after(reported_seconds, is_over);
@@ -184,6 +195,7 @@ pub(crate) fn with_recommended_rights(table: &Results) {
             wait_until("the source is flagged FAIL", || truth.is_failed(from));
             stage.wait_for_polls(now(), 2);
         }
+
         act.mark_repaired();
         cluster.resume(stopped);
         act.expect_clear_after(MIGRATION_FAILED, is_over);
@@ -200,6 +212,7 @@ pub(crate) fn with_recommended_rights(table: &Results) {
     });
     let finding = kind.expect_failure(&mut act);
     assert_eq!(evidence(&finding, "target"), to);
+
     act.mark_repaired();
     let reported_seconds = kind.cancel(&cluster, to);
     act.expect_clear_after(reported_seconds, || truth.is_healthy());

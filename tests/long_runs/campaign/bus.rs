@@ -36,26 +36,34 @@ impl BusRelays {
     pub(crate) fn start(cluster: &Cluster) -> Self {
         let ids = cluster.nodes().iter().map(|node| (node.clone(), id(cluster, node))).collect();
         let this = Self { ids, state: Arc::default() };
+
         for (node, receiver) in &this.ids {
             let host = node.rsplit_once(':').expect("host:port").0;
             let port = cluster.cli(node, &["CONFIG", "GET", "cluster-port"]);
             let to = format!("{host}:{}", port.lines().nth(1).expect("a value"));
             let listener = TcpListener::bind((host, 0)).expect("bind");
             let announced = listener.local_addr().expect("address").port().to_string();
-            let (state, receiver) = (Arc::clone(&this.state), receiver.clone());
+            let state = Arc::clone(&this.state);
+            let receiver = receiver.clone();
+
             spawn(move || {
                 for peer in listener.incoming().flatten() {
-                    let (state, receiver, to) = (Arc::clone(&state), receiver.clone(), to.clone());
+                    let state = Arc::clone(&state);
+                    let receiver = receiver.clone();
+                    let to = to.clone();
                     spawn(move || forward(peer, &to, receiver, &state));
                 }
             });
+
             set(cluster, node, "cluster-announce-bus-port", &announced);
         }
+
         let pairs = this.ids.len() * (this.ids.len() - 1);
         await_that("all bus connections use the relays", || {
             let state = this.state.lock().expect("no panic while it is held");
             state.links.iter().map(|link| &link.ends).collect::<BTreeSet<_>>().len() == pairs
         });
+
         this
     }
 
@@ -70,6 +78,7 @@ impl BusRelays {
                 }
             }
         }
+
         let State { cut, links } = &mut *state;
         for stream in links.iter().filter(|link| cut.contains(&link.ends)).flat_map(|link| &link.streams) {
             // One of the ends may have closed it already.
@@ -90,21 +99,26 @@ fn forward(mut peer: TcpStream, to: &str, receiver: String, state: &Mutex<State>
     if peer.read_exact(&mut head).is_err() {
         return;
     }
+
     let ends = (String::from_utf8_lossy(&head[SENDER_ID]).into_owned(), receiver);
     let Ok(mut node) = TcpStream::connect(to) else { return };
-    let both = |stream: &TcpStream| stream.try_clone().expect("a second handle");
+    let clone = |stream: &TcpStream| stream.try_clone().expect("a second handle");
+
     {
         let mut state = state.lock().expect("no panic while it is held");
         if state.cut.contains(&ends) {
             return;
         }
-        state.links.push(BusConnection { ends, streams: [both(&peer), both(&node)] });
+        state.links.push(BusConnection { ends, streams: [clone(&peer), clone(&node)] });
     }
-    let (mut node_too, mut peer_too) = (both(&node), both(&peer));
+
+    let mut node_reader = clone(&node);
+    let mut peer_writer = clone(&peer);
     spawn(move || {
-        drop(copy(&mut node_too, &mut peer_too));
-        drop(peer_too.shutdown(Shutdown::Both));
+        drop(copy(&mut node_reader, &mut peer_writer));
+        drop(peer_writer.shutdown(Shutdown::Both));
     });
+
     if node.write_all(&head).is_ok() {
         drop(copy(&mut peer, &mut node));
     }

@@ -49,10 +49,16 @@ fn run_check(seed: &str) -> CheckRun {
     let report: Value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
     let cluster = &report["clusters"][0];
     let findings = cluster["findings"].as_array().expect("findings");
-    let codes = findings.iter().map(|one| one["check"].as_str().expect("a code").to_owned());
-    let moving = check_output(&[seed]).1.contains("\nopen migrations:\n");
-    let reported = codes.chain(moving.then(|| OPEN_MIGRATIONS.to_owned())).collect();
-    CheckRun { exit, verdict: cluster["verdict"].as_str().expect("a verdict").to_owned(), reported }
+    let verdict = cluster["verdict"].as_str().expect("a verdict").to_owned();
+    let mut reported: BTreeSet<String> =
+        findings.iter().map(|finding| finding["check"].as_str().expect("a code").to_owned()).collect();
+
+    let (_, text_report) = check_output(&[seed]);
+    if text_report.contains("\nopen migrations:\n") {
+        reported.insert(OPEN_MIGRATIONS.to_owned());
+    }
+
+    CheckRun { exit, verdict, reported }
 }
 
 /// The output of `redis-cli --cluster check`.
@@ -63,11 +69,12 @@ fn redis_cli_check(seed: &str) -> String {
     String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
 }
 
-/// Runs both on the same cluster. `check` must report everything that `redis-cli` reports. Adds what only `check` reports
-/// to the table.
+/// Runs `redis-cli --cluster check` and our `check` on the same cluster. `check` must report everything that `redis-cli`
+/// reports. Adds what only `check` reports to the table.
 fn compare_with_redis_cli(table: &Results, what: &str, seed: &str) -> CheckRun {
     let theirs = redis_cli_check(seed);
     let ours = run_check(seed);
+
     let mut same: BTreeSet<&str> = BTreeSet::new();
     for line in theirs.lines().filter(|line| line.contains("[ERR]") || line.contains("[WARNING]")) {
         let known = EQUIVALENT.iter().find(|(words, _)| line.contains(words));
@@ -76,6 +83,7 @@ fn compare_with_redis_cli(table: &Results, what: &str, seed: &str) -> CheckRun {
         assert!(reported().next().is_some(), "{what}: {line}\nours: {:?}", ours.reported);
         same.extend(reported());
     }
+
     let only: Vec<&str> =
         ours.reported.iter().map(|code| &**code).filter(|code| !same.contains(code)).collect();
     table.add_comparison(what, &same.into_iter().collect::<Vec<_>>(), &only);
@@ -85,12 +93,16 @@ fn compare_with_redis_cli(table: &Results, what: &str, seed: &str) -> CheckRun {
 pub(crate) fn scenario(table: &Results) {
     let cluster = Cluster::of(3, 0).node_timeout_ms(2000).boot();
     let truth = ServerState::of(&[&cluster]);
-    let (first, second, third) = (cluster.primary(0), cluster.primary(1), cluster.primary(2));
+    let first = cluster.primary(0);
+    let second = cluster.primary(1);
+    let third = cluster.primary(2);
     wait_until("the cluster is healthy", || truth.is_healthy());
+
     let (code, text) = check_output(&[first]);
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains(": ok "), "{text}");
     assert!(redis_cli_check(first).contains("[OK] All 16384 slots covered"));
+
     let healthy = compare_with_redis_cli(table, "healthy", first);
     assert!(healthy.reported.is_empty(), "{:?}", healthy.reported);
 
@@ -100,6 +112,7 @@ pub(crate) fn scenario(table: &Results) {
     slot(first, &["MIGRATING", &id(&cluster, second)]);
     let open_at_source = compare_with_redis_cli(table, "slot open at the source only", first);
     assert_eq!((open_at_source.exit, &*open_at_source.verdict), (Some(1), "P2"));
+
     slot(second, &["IMPORTING", &id(&cluster, first)]);
     let both = compare_with_redis_cli(table, "slot open at both ends", first);
     assert_eq!(
@@ -108,6 +121,7 @@ pub(crate) fn scenario(table: &Results) {
         "no key moves while `check` watches the slot: {:?}",
         both.reported
     );
+
     slot(first, &["STABLE"]);
     compare_with_redis_cli(table, "slot open at the target only", first);
     slot(second, &["STABLE"]);
@@ -115,23 +129,28 @@ pub(crate) fn scenario(table: &Results) {
     assert_eq!(cluster.cli(first, &["CLUSTER", "DELSLOTS", "7"]), "OK");
     let odd = compare_with_redis_cli(table, "slot removed by its owner only", second);
     assert_eq!((odd.exit, &*odd.verdict), (Some(2), "P1"), "{:?}", odd.reported);
+
     for node in [second, third] {
         assert_eq!(cluster.cli(node, &["CLUSTER", "DELSLOTS", "7"]), "OK");
     }
     compare_with_redis_cli(table, "slot unassigned everywhere", second);
+
     assert_eq!(cluster.cli(first, &["CLUSTER", "ADDSLOTS", "7"]), "OK");
     wait_until("all is well", || truth.is_healthy());
 
     set(&cluster, second, "cluster-require-full-coverage", "no");
     let drift = compare_with_redis_cli(table, "a setting differs", first);
     assert!(drift.reported.contains("config_drift"), "{:?}", drift.reported);
+
     set(&cluster, second, "cluster-require-full-coverage", "yes");
 
     cluster.kill(third);
     compare_with_redis_cli(table, "primary killed a moment ago", first);
+
     await_that("it is flagged FAIL", || truth.is_failed(third));
     let dead = compare_with_redis_cli(table, "primary failed", first);
     assert_eq!((dead.exit, &*dead.verdict), (Some(2), "P1"), "{:?}", dead.reported);
+
     let (code, text) = check_output(&[first]);
     assert_eq!(code, Some(2), "{text}");
     assert!(
@@ -139,6 +158,7 @@ pub(crate) fn scenario(table: &Results) {
             && text.contains("runbook: http://localhost:19121/runbooks/slots_uncovered"),
         "{text}"
     );
+
     cluster.start(third);
     wait_until("all is well", || truth.is_healthy());
 
@@ -148,12 +168,14 @@ pub(crate) fn scenario(table: &Results) {
     let blind = run_check(first);
     cluster.resume(second);
     cluster.resume(third);
+
     assert_eq!((blind.exit, &*blind.verdict), (Some(3), "unknown"), "{:?}", blind.reported);
     assert!(blind.reported.contains("view_incomplete"), "{:?}", blind.reported);
 
     for node in cluster.nodes() {
         cluster.kill(node);
     }
+
     let gone = compare_with_redis_cli(table, "all nodes gone", first);
     assert_eq!((gone.exit, &*gone.verdict), (Some(2), "P1"), "{:?}", gone.reported);
     assert!(gone.reported.contains("cluster_unreachable"), "{:?}", gone.reported);

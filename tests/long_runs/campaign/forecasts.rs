@@ -15,27 +15,38 @@ use crate::common::real_servers::Cluster;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// The minute of the forecasts that are compared with what happens.
+/// The minute in which the forecast is taken that the test compares with what happens.
 const FORECAST_AT: u32 = 36;
 
 pub(crate) fn scenario(_: &Results) {
     let cluster = Cluster::of(3, 0).conf("maxmemory 64mb\nmaxclients 200").boot();
-    let (first, second) = (cluster.primary(0), cluster.primary(1));
+    let first = cluster.primary(0);
+    let second = cluster.primary(1);
+
     let config = load_config(&format!("clusters: [{{ name: e2e, seeds: [\"{first}\"] }}]"));
     let settings = analysis_settings(&config.clusters[0], MINUTE);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let _entered = runtime.enter();
-    let (mut history, start, mut clients, mut last) = (History::default(), now(), Vec::new(), None);
+
+    let mut history = History::default();
+    let start = now();
+    let mut clients = Vec::new();
+    let mut last = None;
     let write = |minute: u32| cluster.cli(first, &["SETRANGE", &format!("{{06S}}{minute}"), "1300000", "x"]);
+
     for minute in 0..=FORECAST_AT {
         write(minute);
-        clients.extend((0..4).map(|_| TcpStream::connect(second).expect("a connection")));
+        for _ in 0..4 {
+            clients.push(TcpStream::connect(second).expect("a connection"));
+        }
+
         let mut poller =
             Poller::new(&config.clusters[0], config.poll, History::default(), PollerContext::default());
         let (_, poll) = runtime.block_on(poller.query_cluster());
         let poll = Snapshots { polled_at: start.plus(MINUTE * minute), joined: None, ..poll };
         last = Some(analyze_snapshots(&settings, poll, &mut history));
     }
+
     let result = last.expect("polls");
     let check = result.check_results.iter().find(|result| result.check.code == "full_within_hours");
     let findings = check.expect("the check").state.findings();
@@ -51,6 +62,14 @@ pub(crate) fn scenario(_: &Results) {
 
     let memory = result.history.forecasts.iter().find(|it| it.usage.resource == Resource::Memory);
     let forecast = memory.expect("a forecast").seconds_left() / 60.0;
-    let refused = (1..60).find(|later| write(FORECAST_AT + later).contains("OOM")).expect("memory is full");
+    let mut refused = None;
+    for later in 1..60 {
+        let reply = write(FORECAST_AT + later);
+        if reply.contains("OOM") {
+            refused = Some(later);
+            break;
+        }
+    }
+    let refused = refused.expect("memory is full");
     assert!((f64::from(refused) - forecast).abs() <= 2.0, "full after {refused} minutes, not {forecast}");
 }

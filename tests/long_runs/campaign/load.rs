@@ -33,14 +33,18 @@ pub(crate) struct LoadGenerator {
 impl LoadGenerator {
     /// Writes thousands of keys, then keeps writing a hundred of them, about two hundred commands a second.
     pub(crate) fn start(nodes: &[String]) -> Self {
-        let (end, nodes) = (Arc::<AtomicBool>::default(), nodes.to_vec());
-        let (ended, outcome) = (Arc::clone(&end), Arc::<Outcome>::default());
+        let end = Arc::<AtomicBool>::default();
+        let nodes = nodes.to_vec();
+        let ended = Arc::clone(&end);
+        let outcome = Arc::<Outcome>::default();
         let shared = Arc::clone(&outcome);
         let mut client = Client { nodes, owners: BTreeMap::new(), streams: BTreeMap::new() };
-        // In the first round it learns the owner of each key.
+
+        // In the first round the client learns the owner of each key.
         for turn in 0..2 * KEYS {
             drop(client.write_key(turn % KEYS, turn));
         }
+
         let client = spawn(move || {
             for turn in 0_usize.. {
                 if ended.load(Ordering::Relaxed) {
@@ -52,6 +56,7 @@ impl LoadGenerator {
                 sleep(Duration::from_millis(4));
             }
         });
+
         Self { end, outcome, client: Some(client) }
     }
 
@@ -96,10 +101,12 @@ impl Client {
         let any_node = &self.nodes[(turn + attempt) % self.nodes.len()];
         let owner = self.owners.remove(&key).unwrap_or_else(|| any_node.clone());
         let command = format!("SET load:{key} {turn}\r\n");
+
         let Some(reply) = self.send_command(&owner, &command) else {
             self.streams.remove(&owner);
             return Err(format!("no reply from {owner}"));
         };
+
         let mut words = reply.split_whitespace();
         match words.next() {
             Some("-MOVED") => {
@@ -108,7 +115,8 @@ impl Client {
             Some("-ASK") => {
                 let target = words.nth(1).unwrap_or_default().to_owned();
                 drop(self.send_command(&target, "ASKING\r\n"));
-                if self.send_command(&target, &command).is_some_and(|reply| reply.starts_with("+OK")) {
+                let reply = self.send_command(&target, &command);
+                if reply.is_some_and(|reply| reply.starts_with("+OK")) {
                     return Ok(());
                 }
             }
@@ -127,8 +135,10 @@ impl Client {
             stream.set_read_timeout(Some(Duration::from_secs(1))).ok()?;
             self.streams.insert(node.to_owned(), stream);
         }
+
         let stream = self.streams.get_mut(node)?;
         stream.write_all(command.as_bytes()).ok()?;
+
         let mut reply = Vec::new();
         while !reply.ends_with(b"\r\n") {
             let mut byte = [0];
@@ -143,7 +153,9 @@ impl Client {
 pub(crate) fn write_bytes(address: &str, bytes: usize, keys: usize) {
     let mut stream = TcpStream::connect(address).expect("connect");
     let value = "x".repeat(10_000);
-    let (mut written, mut at) = (0, 0);
+    let mut written = 0;
+    let mut at = 0;
+
     while written < bytes {
         let mut batch = String::new();
         for _ in 0..100 {
@@ -151,10 +163,12 @@ pub(crate) fn write_bytes(address: &str, bytes: usize, keys: usize) {
             let key = format!("{{06S}}{at:04}");
             batch += &format!("*3\r\n$3\r\nSET\r\n$9\r\n{key}\r\n$10000\r\n{value}\r\n");
         }
+
         stream.write_all(batch.as_bytes()).expect("write");
         let mut replies = [0; 500];
         stream.read_exact(&mut replies).expect("100 times +OK");
         assert!(replies.starts_with(b"+OK\r\n"), "{}", String::from_utf8_lossy(&replies));
+
         written += batch.len();
     }
 }

@@ -79,17 +79,15 @@ pub(crate) struct Measurement<'s> {
 impl<'s> Measurement<'s> {
     pub(super) fn new(stage: &'s WatchedClusters<'s>, what: &str) -> Self {
         let began = now();
-        let (named, allowed) = (BTreeMap::new(), BTreeSet::new());
-        let what = what.to_owned();
         Self {
             stage,
-            name: what,
+            name: what.to_owned(),
             began,
             visible: began,
             healed: None,
             recovered: None,
-            awaited: named,
-            allowed,
+            awaited: BTreeMap::new(),
+            allowed: BTreeSet::new(),
         }
     }
 
@@ -104,7 +102,7 @@ impl<'s> Measurement<'s> {
         self.expect_finding_within(MAX_POLLS, code, about)
     }
 
-    /// The same for a check that fires only after `seconds`.
+    /// Like [`Self::expect_finding`], for a check that fires only after `seconds`.
     pub(crate) fn expect_finding_after(
         &mut self,
         seconds: u64,
@@ -118,7 +116,7 @@ impl<'s> Measurement<'s> {
         finding
     }
 
-    /// The same with another number of polls.
+    /// Like [`Self::expect_finding`], but the finding may take `polls` polls.
     pub(crate) fn expect_finding_within(
         &mut self,
         polls: usize,
@@ -131,6 +129,7 @@ impl<'s> Measurement<'s> {
             found = self.find_finding(code, about, self.stage.nth_poll_since(self.visible, polls));
             found.is_some()
         });
+
         let firing = self.stage.firing().into_keys().collect::<Vec<_>>();
         let what = &self.name;
         found.unwrap_or_else(|| {
@@ -164,16 +163,17 @@ impl<'s> Measurement<'s> {
         self.expect_clear_within(MAX_POLLS, truth);
     }
 
-    /// The same, if the servers themselves report the fault for `seconds` longer.
+    /// Like [`Self::expect_clear`], for a fault that the servers themselves report for `seconds` longer.
     pub(crate) fn expect_clear_after(self, seconds: u64, mut truth: impl FnMut() -> bool) {
         wait_until(&format!("all is well again: {}", self.name), &mut truth);
         self.stage.wait_for_polls(now().plus(Duration::from_secs(seconds)), MAX_POLLS);
         self.expect_clear(truth);
     }
 
-    /// The same with another number of polls.
+    /// Like [`Self::expect_clear`], but the findings may take `polls` polls to end.
     pub(crate) fn expect_clear_within(mut self, polls: usize, truth: impl FnMut() -> bool) {
         self.wait_until_clear(polls, truth);
+
         let is_known = |code: &str| self.awaited.contains_key(code) || self.allowed.contains(code);
         // The other primaries refuse all commands if such a fault lasts. A node that was frozen shows that as a stall.
         let is_consequence = |code: &str| {
@@ -197,9 +197,11 @@ impl<'s> Measurement<'s> {
         wait_until(&format!("all is well again: {}", self.name), truth);
         let well = now();
         self.recovered = Some(well);
+
         self.assert_no_findings_after(well, polls, |code| {
             REPORT_PAST_EVENTS.iter().any(|(known, _)| *known == code)
         });
+
         for (code, seconds) in REPORT_PAST_EVENTS {
             if self.stage.firing().keys().any(|key| key.0 == code) {
                 let faded = well.plus(Duration::from_secs(seconds));
@@ -214,6 +216,7 @@ impl<'s> Measurement<'s> {
         let notes = self.stage.polls();
         let fires = notes.iter().filter(|note| note.at == due).flat_map(|note| &note.findings);
         let left: Vec<_> = fires.filter(|(key, _)| !excepted(key.0)).collect();
+
         if !left.is_empty() {
             self.add_failure(&format!(
                 "still firing {polls} polls after all is well: {}",
@@ -227,14 +230,16 @@ impl<'s> Measurement<'s> {
         self.assert_no_alerts_except(&[], truth);
     }
 
-    /// The same, but allows these P1 findings, for no longer than the `for` of their alerts.
+    /// Like [`Self::assert_no_alerts`], but allows the P1 findings in `moments`, for no longer than the `for` of their alerts.
     pub(crate) fn assert_no_alerts_except(mut self, moments: &[AllowedP1], truth: impl FnMut() -> bool) {
         self.mark_repaired();
         wait_until(&format!("all is well again: {}", self.name), truth);
         let well = now();
         self.recovered = Some(well);
+
         let wakes = |code: &str| check(code).severity < Severity::P3;
         self.assert_no_findings_after(well, MAX_POLLS, |code| !wakes(code));
+
         let wakes = |stretch: &FiringPeriod| {
             let check = check(stretch.key.0);
             let lasted = stretch.last.duration_since(stretch.first);
@@ -244,6 +249,7 @@ impl<'s> Measurement<'s> {
             let page = check.severity == Severity::P1 && !moments.iter().any(is_true);
             page || (check.severity < Severity::P3 && too_long)
         };
+
         let paging = self.firing_periods().into_iter().filter(wakes).map(|stretch| stretch.key);
         self.fail_if_any("unexpected alerts", paging.collect());
     }
@@ -266,6 +272,7 @@ impl<'s> Measurement<'s> {
         if keys.is_empty() {
             return;
         }
+
         let findings: Vec<_> =
             keys.iter().map(|key| (key, self.find_finding(key.0, Subject::of(key), None))).collect();
         let findings = findings.iter().filter_map(|(key, finding)| Some((*key, finding.as_ref()?)));
@@ -290,12 +297,14 @@ impl<'s> Measurement<'s> {
                 stretches.iter_mut().filter(|it| it.first_without.is_none() && it.key.1[0] == note.cluster);
             let mut fires: BTreeSet<&FindingKey> = note.findings.keys().collect();
             for stretch in open {
-                if fires.remove(&stretch.key) {
+                let still_fires = fires.remove(&stretch.key);
+                if still_fires {
                     stretch.last = note.at;
                 } else {
                     stretch.first_without = Some(note.at);
                 }
             }
+
             let begin = |key: &FindingKey| FiringPeriod {
                 key: key.clone(),
                 first: note.at,
@@ -323,6 +332,7 @@ impl<'s> Measurement<'s> {
         let gone = of().map(|it| it.first_without).collect::<Option<Vec<_>>>();
         let gone = gone.and_then(|all| all.into_iter().max());
         let healed = self.healed.unwrap_or(self.began);
+
         Row {
             code,
             subjects,
@@ -362,6 +372,7 @@ impl Drop for Measurement<'_> {
                 codes.push(stretch.key.0);
             }
         }
+
         let rows = codes.into_iter().map(|code| self.results_row(code, &stretches)).collect();
         self.stage.table.add(&self.name, rows);
     }

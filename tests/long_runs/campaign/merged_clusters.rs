@@ -11,11 +11,13 @@ use crate::common::real_servers::id;
 pub(crate) fn scenario(table: &Results) {
     let one = Cluster::of(3, 0).node_timeout_ms(3000).boot();
     let other = Cluster::of(3, 0).node_timeout_ms(3000).boot();
-    let (truth_of_one, both) = (ServerState::of(&[&one]), ServerState::of(&[&one, &other]));
+    let truth_of_one = ServerState::of(&[&one]);
+    let both = ServerState::of(&[&one, &other]);
     let seeds = [("one", one.primary(0)), ("other", other.primary(0))];
     wait_until("both clusters are healthy", || {
         truth_of_one.is_healthy() && ServerState::of(&[&other]).is_healthy()
     });
+
     let stage = WatchedClusters::watch(&exporter_config(&seeds, LIMITS), table);
 
     let mut act = stage.measure("two clusters joined by one MEET");
@@ -28,6 +30,7 @@ pub(crate) fn scenario(table: &Results) {
     act.wait_until_visible(|| all().any(is_settled));
     let finding = act.expect_finding("clusters_merged", Subject::Whole);
     assert!(["one", "other"].contains(&&*evidence(&finding, "other_cluster")));
+
     act.allow("ghost_nodes", "handshakes take place one after the other");
     act.allow("membership_disagrees", "until then node tables differ");
     act.allow("slot_maps_disagree", "of two owners of a slot the one with the higher epoch keeps it");
@@ -37,6 +40,7 @@ pub(crate) fn scenario(table: &Results) {
     act.allow("replicas_missing", "a primary that has lost all slots becomes a replica of their new owner");
     act.allow("failover_not_ready", "it cannot be promoted until it is in sync");
     act.allow("replica_link_down", "its link is down until then");
+
     // Result: one cluster of six nodes with two names. Wait until all node tables agree on the owner of every slot:
     // before that a primary may still lose its slots and become a replica, and CLUSTER FORGET does not work for a node's
     // own primary.
@@ -55,10 +59,12 @@ pub(crate) fn scenario(table: &Results) {
             has_slots(node)
         });
     }
+
     let foreign_ids: Vec<String> = other.nodes().iter().map(|node| id(&other, node)).collect();
     for node in other.nodes() {
         assert_eq!(other.cli(node, &["CLUSTER", "RESET", "HARD"]), "OK");
     }
+
     for node in one.nodes() {
         for foreign_id in &foreign_ids {
             // The node may have learnt from a peer already that the id is forgotten.
@@ -66,6 +72,7 @@ pub(crate) fn scenario(table: &Results) {
             assert!(reply == "OK" || reply.starts_with("ERR Unknown node"), "{node}: {reply}");
         }
     }
+
     let is_separate = |node: &String| both.rows(node).iter().all(|row| !foreign_ids.contains(&row.id));
     act.expect_end_of("clusters_merged", || one.nodes().iter().all(is_separate));
 }

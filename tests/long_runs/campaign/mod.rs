@@ -113,20 +113,23 @@ fn run_scenarios(scenarios: &[(&str, Scenario)]) {
     if !available(&server()) {
         return;
     }
+
     let tables: Vec<Results> = scenarios.iter().map(|_| Results::default()).collect();
-    let (next, ended) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
+    let next = AtomicUsize::new(0);
+    let ended = Mutex::new(Vec::new());
     let began = Instant::now();
     std::thread::scope(|scope| {
         for _ in 0..MAX_CLUSTERS {
             // A skip is reported with the name of its thread.
             let test = std::thread::current().name().unwrap_or("campaign").to_owned();
             let worker = std::thread::Builder::new().name(test).spawn_scoped(scope, || {
-                while let Some(at) =
-                    Some(next.fetch_add(1, Ordering::Relaxed)).filter(|at| *at < scenarios.len())
-                {
-                    let (name, play) = scenarios[at];
+                loop {
+                    let at = next.fetch_add(1, Ordering::Relaxed);
+                    let Some(&(name, play)) = scenarios.get(at) else { break };
+
                     // A scenario that fails ends its own cluster; the others continue.
-                    if catch_unwind(AssertUnwindSafe(|| play(&tables[at]))).is_err() {
+                    let outcome = catch_unwind(AssertUnwindSafe(|| play(&tables[at])));
+                    if outcome.is_err() {
                         ended.lock().expect("no panic while it is held").push(name);
                     }
                 }
@@ -134,6 +137,7 @@ fn run_scenarios(scenarios: &[(&str, Scenario)]) {
             worker.expect("a thread");
         }
     });
+
     let rows: String = tables.iter().map(Results::text).collect();
     let how = if is_full_run() { "full" } else { "short" };
     let took = began.elapsed().as_secs();
@@ -144,10 +148,12 @@ fn run_scenarios(scenarios: &[(&str, Scenario)]) {
     );
     let version = version();
     std::io::stderr().write_all(format!("\n{version}\n\n{section}\n").as_bytes()).expect("stderr");
+
     let ended = ended.into_inner().expect("no panic while it was held");
     let failures: Vec<_> = tables.iter().flat_map(Results::failures).collect();
     let all = failures.join("\n");
     assert!(failures.is_empty() && ended.is_empty(), "{all}\nscenarios that panicked: {ended:?}");
+
     if is_full_run() && scenarios.len() == SCENARIOS.len() {
         Table::Detection.update(&format!("| {version} | {} |", summary_cells(&tables)));
     }

@@ -15,16 +15,19 @@ pub(crate) fn with_replicas(table: &Results) {
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
     let truth = ServerState::of(&[&cluster]);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
-    let (primary, candidate) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let candidate = cluster.replica(0);
 
     let mut act = stage.measure("primary killed, its replica there");
     cluster.kill(primary);
     act.wait_until_visible(|| !truth.replies(primary));
     act.expect_finding("node_unreachable", Subject::Node(primary));
     act.allow("slots_uncovered", "no node serves its slots until the replica is elected");
+
     act.wait_until_visible(|| truth.is_failed(primary));
     act.expect_finding("node_failed", Subject::Node(primary));
     act.allow("replica_orphaned", "the replica follows a failed primary until it is elected");
+
     act.wait_until_visible(|| truth.owns(candidate, SLOT));
     let finding = act.expect_finding("failover_happened", Subject::Shard);
     assert_eq!(
@@ -33,11 +36,13 @@ pub(crate) fn with_replicas(table: &Results) {
     );
     act.expect_finding("replicas_missing", Subject::Node(candidate));
     allow_findings_after_failover(&mut act);
+
     act.mark_repaired();
     cluster.start(primary);
     act.expect_clear(|| truth.is_healthy());
 
-    let (fed, lost) = (cluster.primary(1), cluster.replica(1));
+    let fed = cluster.primary(1);
+    let lost = cluster.replica(1);
     let mut act = stage.measure("replica killed");
     cluster.kill(lost);
     act.wait_until_visible(|| !truth.replies(lost));
@@ -47,6 +52,7 @@ pub(crate) fn with_replicas(table: &Results) {
     act.wait_until_visible(|| truth.is_failed(lost));
     act.expect_finding("node_failed", Subject::Node(lost));
     allow_findings_after_replica_returns(&mut act);
+
     act.mark_repaired();
     cluster.start(lost);
     act.expect_clear(|| truth.is_healthy());
@@ -60,22 +66,26 @@ pub(crate) fn with_replicas(table: &Results) {
     act.expect_finding("node_failed", Subject::Node(lost));
     act.expect_finding("replicas_missing", Subject::Node(fed));
     allow_findings_after_replica_returns(&mut act);
+
     act.mark_repaired();
     cluster.resume(lost);
     act.expect_clear(|| truth.is_healthy());
 
     let mut act = stage.measure("primary hung, its replica there");
-    let (hung, candidate) = (cluster.primary(2), cluster.replica(2));
+    let hung = cluster.primary(2);
+    let candidate = cluster.replica(2);
     cluster.stop(hung);
     act.wait_until_visible(|| !truth.replies(hung));
     act.expect_finding("node_unreachable", Subject::Node(hung));
     act.allow("slots_uncovered", "no node serves its slots until the replica is elected");
+
     act.wait_until_visible(|| truth.is_failed(hung));
     act.expect_finding("node_failed", Subject::Node(hung));
     act.wait_until_visible(|| truth.owns(candidate, 16383));
     act.expect_finding("failover_happened", Subject::Shard);
     act.expect_finding("replicas_missing", Subject::Node(candidate));
     allow_findings_after_failover(&mut act);
+
     act.mark_repaired();
     cluster.resume(hung);
     act.expect_clear(|| truth.is_healthy());
@@ -89,6 +99,7 @@ pub(crate) fn with_replicas(table: &Results) {
     act.allow("node_unreachable", "nodes are killed and restarted one after the other");
     act.allow("view_incomplete", "meanwhile less than a majority replies");
     act.allow("address_lost", "a primary can start or stop between its own query and those of its peers");
+
     act.mark_repaired();
     for node in cluster.nodes() {
         cluster.start(node);
@@ -121,7 +132,9 @@ fn allow_findings_after_replica_returns(act: &mut Measurement<'_>) {
 /// A primary that saves nothing restarts before its replica can take over, and the replica copies the empty data set.
 pub(crate) fn without_persistence(table: &Results) {
     let cluster = Cluster::of(3, 1).node_timeout_ms(15_000).boot();
-    let (truth, primary) = (ServerState::of(&[&cluster]), cluster.primary(0));
+    let truth = ServerState::of(&[&cluster]);
+
+    let primary = cluster.primary(0);
     let write_keys = || {
         for key in 0..100 {
             assert_eq!(cluster.cli(primary, &["SET", &format!("{{06S}}{key}"), "1"]), "OK");
@@ -142,6 +155,7 @@ pub(crate) fn without_persistence(table: &Results) {
     act.allow("replica_link_down", "its replica needs a full sync");
     act.allow("failover_not_ready", "its replica needs a full sync");
     act.allow("node_suspected", "peers flag a returned node until its first pong");
+
     act.mark_repaired();
     await_that("clients can write", || cluster.cli(primary, &["SET", "{06S}0", "1"]) == "OK");
     write_keys();
@@ -153,7 +167,9 @@ pub(crate) fn without_replicas(table: &Results) {
     let cluster = Cluster::of(3, 0).node_timeout_ms(2000).boot();
     let truth = ServerState::of(&[&cluster]);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
-    let (first, second, third) = (cluster.primary(0), cluster.primary(1), cluster.primary(2));
+    let first = cluster.primary(0);
+    let second = cluster.primary(1);
+    let third = cluster.primary(2);
 
     let mut act = stage.measure("primary killed, no replica");
     cluster.kill(third);
@@ -163,6 +179,7 @@ pub(crate) fn without_replicas(table: &Results) {
     act.expect_finding("slots_uncovered", Subject::Node(third));
     act.wait_until_visible(|| truth.is_failed(third));
     act.expect_finding("node_failed", Subject::Node(third));
+
     act.mark_repaired();
     cluster.start(third);
     act.allow("node_suspected", "a primary that was not replaced stays flagged for twice the node timeout");
@@ -177,6 +194,7 @@ pub(crate) fn without_replicas(table: &Results) {
     act.wait_until_visible(|| truth.flags_node(first, second) && truth.flags_node(first, third));
     act.expect_finding("quorum_lost", Subject::Whole);
     act.allow("slots_uncovered", "no node serves their slots");
+
     act.mark_repaired();
     cluster.start(third);
     cluster.start(second);
@@ -196,23 +214,27 @@ pub(crate) fn without_replicas(table: &Results) {
     );
     act.allow("slot_maps_disagree", "nodes remove the slot one after the other");
     act.allow("nodes_unexpected", "until then their slot counts differ");
+
     act.mark_repaired();
     assert_eq!(cluster.cli(first, &["CLUSTER", "ADDSLOTS", "100"]), "OK");
     act.expect_clear(|| truth.is_healthy());
 }
 
-/// It has a cluster of its own, because a setting that changes at the end of an outage counts as left behind.
+/// Plays faults without `cluster-require-full-coverage`. They need a cluster of their own, because the exporter reports a
+/// setting that changes at the end of an outage as left behind.
 pub(crate) fn without_full_coverage(table: &Results) {
     let cluster = Cluster::of(3, 0).node_timeout_ms(2000).boot();
     let truth = ServerState::of(&[&cluster]);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
-    let (first, third) = (cluster.primary(0), cluster.primary(2));
+    let first = cluster.primary(0);
+    let third = cluster.primary(2);
 
     let mut act = stage.measure("full coverage turned off on one node after the other");
     for node in cluster.nodes() {
         set(&cluster, node, "cluster-require-full-coverage", "no");
     }
     act.allow("config_drift", "the setting changes on one node after the other");
+
     act.mark_repaired();
     act.expect_clear(|| truth.is_healthy());
 
@@ -222,6 +244,7 @@ pub(crate) fn without_full_coverage(table: &Results) {
     act.expect_finding("slots_uncovered", Subject::Whole);
     act.expect_finding("slot_maps_disagree", Subject::Node(first));
     act.allow("nodes_unexpected", "the other nodes count one slot more");
+
     act.mark_repaired();
     assert_eq!(cluster.cli(first, &["CLUSTER", "ADDSLOTS", "100"]), "OK");
     act.expect_clear(|| truth.is_healthy());
@@ -230,6 +253,7 @@ pub(crate) fn without_full_coverage(table: &Results) {
     if cluster.cli(first, &["CLUSTER", "MYSHARDID"]).len() == 40 {
         return skip("a server before 7.2, which forgets a node alone");
     }
+
     let mut act = stage.measure("one of three nodes forgotten by one");
     let gone = id(&cluster, third);
     assert_eq!(cluster.cli(first, &["CLUSTER", "FORGET", &gone]), "OK");
@@ -237,6 +261,7 @@ pub(crate) fn without_full_coverage(table: &Results) {
     act.expect_finding("membership_disagrees", Subject::Node(first));
     act.allow("slot_maps_disagree", "in its node table the slots of the missing node have no owner");
     act.allow("nodes_unexpected", "and do not count as assigned");
+
     act.mark_repaired();
     // Without CLUSTER MEET the node would ignore the forgotten one for a minute.
     cluster.meet(third);

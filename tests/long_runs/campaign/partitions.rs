@@ -13,7 +13,8 @@ pub(crate) fn scenario(table: &Results) {
     let truth = ServerState::of(&[&cluster]);
     let bus = BusRelays::start(&cluster);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
-    let (cut, candidate) = (cluster.primary(0), cluster.replica(0));
+    let cut = cluster.primary(0);
+    let candidate = cluster.replica(0);
 
     // The replica is isolated together with its primary, so there is no failover.
     let mut act = stage.measure("partition without overlap");
@@ -28,6 +29,7 @@ pub(crate) fn scenario(table: &Results) {
     for node in inside {
         act.expect_finding("node_suspected", Subject::Node(node));
     }
+
     act.wait_until_visible(|| truth.is_failed(cut));
     act.expect_finding("node_failed", Subject::Node(cut));
     act.expect_finding("slots_uncovered", Subject::Node(cut));
@@ -37,6 +39,7 @@ pub(crate) fn scenario(table: &Results) {
         "without the isolated primary, no replica can get two votes from other shards",
     );
     act.allow("gossip_rate_high", "nodes reconnect ten times a second to peers that they cannot reach");
+
     act.mark_repaired();
     bus.reconnect();
     act.expect_clear(|| truth.is_healthy());
@@ -48,22 +51,26 @@ pub(crate) fn scenario(table: &Results) {
         cluster.cli(cut, &["CONFIG", "GET", "cluster-node-timeout"]).ends_with("60000")
     });
     act.expect_finding("config_drift", Subject::Node(cut));
+
     bus.isolate(&[cut]);
     act.wait_until_visible(|| truth.is_failed(cut));
     act.expect_finding("node_failed", Subject::Node(cut));
     act.expect_finding("node_suspected", Subject::Node(cut));
+
     act.wait_until_visible(|| truth.owns(cut, 0) && truth.owns(candidate, 0));
     let finding = act.expect_finding("split_brain", Subject::Shard);
     assert_eq!((evidence(&finding, "winner"), evidence(&finding, "loser")), (candidate.into(), cut.into()));
     assert_eq!(evidence(&finding, "slots"), "0-5460");
     act.expect_finding("failover_happened", Subject::Shard);
     act.expect_finding("slot_maps_disagree", Subject::Node(cut));
+
     for side in [cut, candidate] {
         await_that("both sides accept writes", || cluster.cli(side, &["SET", "{06S}split", side]) == "OK");
     }
     act.allow("slots_uncovered", "until the election its slots are served on its own side only");
     act.allow("replicas_missing", "neither of the two has a replica");
     act.allow("gossip_rate_high", "nodes reconnect ten times a second to peers that they cannot reach");
+
     act.mark_repaired();
     bus.reconnect();
     set(&cluster, cut, "cluster-node-timeout", "2000");

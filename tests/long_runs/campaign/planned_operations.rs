@@ -64,11 +64,11 @@ fn play_operations(mut cluster: Cluster, table: &Results, how: &str) {
     let act = stage.measure(&format!("rolling restart, {how}"));
     for at in 0..3 {
         let pair = [cluster.primary(at), cluster.replica(at)];
-        let (first, then) =
-            if is_primary(&cluster, pair[0]) { (pair[1], pair[0]) } else { (pair[0], pair[1]) };
-        restart(&cluster, first, &truth);
-        fail_over(&cluster, first);
-        restart(&cluster, then, &truth);
+        let is_first_primary = is_primary(&cluster, pair[0]);
+        let (replica, primary) = if is_first_primary { (pair[1], pair[0]) } else { (pair[0], pair[1]) };
+        restart(&cluster, replica, &truth);
+        fail_over(&cluster, replica);
+        restart(&cluster, primary, &truth);
     }
     act.assert_no_alerts_except(&[REFUSED_AFTER_RESTART], || truth.is_healthy());
 
@@ -81,7 +81,8 @@ fn play_operations(mut cluster: Cluster, table: &Results, how: &str) {
     let primaries =
         || -> Vec<&String> { cluster.nodes().iter().filter(|node| is_primary(&cluster, node)).collect() };
     let act = stage.measure(&format!("reshard of 1000 slots, {how}"));
-    let (from, to) = (id(&cluster, primaries()[0]), id(&cluster, primaries()[1]));
+    let from = id(&cluster, primaries()[0]);
+    let to = id(&cluster, primaries()[1]);
     let ends = ["--cluster-from", &from, "--cluster-to", &to];
     run_cluster_manager(
         &[&["reshard", primaries()[0]], &ends[..], &["--cluster-slots", "1000", "--cluster-yes"]].concat(),

@@ -21,7 +21,8 @@ pub(crate) fn scenario(table: &Results) {
     let shape = Cluster::of(3, 1).node_timeout_ms(15_000).conf(&format!("repl-backlog-size {BACKLOG}"));
     let cluster = shape.conf(&format!("client-output-buffer-limit replica {BUFFER}")).boot();
     let truth = ServerState::of(&[&cluster]);
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     write_bytes(primary, 5_000_000, 100);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
 
@@ -33,6 +34,7 @@ pub(crate) fn scenario(table: &Results) {
     assert_eq!(evidence(&finding, "primary"), primary);
     act.expect_finding("replicas_missing", Subject::Node(primary));
     act.expect_finding("failover_not_ready", Subject::Node(primary));
+
     act.mark_repaired();
     // A replica falls back to SYNC when PSYNC is refused. If both were allowed at once, it could keep using the old
     // protocol, which has no offsets.
@@ -50,12 +52,14 @@ pub(crate) fn scenario(table: &Results) {
             set(&cluster, node, "repl-backlog-size", value);
         }
     };
+
     let mut act = stage.measure("repeated full syncs with a tiny output buffer");
     act.allow("config_drift", "the settings change on one node after the other");
     backlogs("16384");
     buffers("20000 0 0");
     let synced = || cluster.number(primary, &["INFO", "stats"], "sync_full");
     let before = synced();
+
     await_that("three full syncs", || {
         write_bytes(primary, 2_000_000, 100);
         sleep(Duration::from_millis(200));
@@ -64,12 +68,14 @@ pub(crate) fn scenario(table: &Results) {
     act.wait_until_visible(|| true);
     let finding = act.expect_finding("resync_loop", Subject::Shard);
     assert_eq!(evidence(&finding, "primary"), primary);
+
     act.allow("replica_link_down", "the replica is disconnected repeatedly");
     act.allow("clients_rejected", "newer servers count these disconnections");
     act.allow("replicas_missing", "meanwhile the primary has no replica");
     act.allow("failover_not_ready", "and no failover candidate");
     act.allow("config_risky", "the backlog is smaller than the writes of one second");
     act.allow("replication_lag_critical", "the replica misses more than the backlog contains");
+
     act.mark_repaired();
     buffers(BUFFER);
     backlogs(BACKLOG);
@@ -81,11 +87,13 @@ pub(crate) fn scenario(table: &Results) {
 
 /// Freezes a replica while its primary receives this number of bytes.
 fn play_lag(stage: &WatchedClusters<'_>, cluster: &Cluster, truth: &ServerState, what: &str, bytes: usize) {
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     let mut act = stage.measure(what);
     cluster.stop(replica);
     act.wait_until_visible(|| !truth.replies(replica));
     act.expect_finding("node_unreachable", Subject::Node(replica));
+
     write_bytes(primary, bytes, 100);
     let line = || truth.info(primary, "slave0").unwrap_or_default();
     let field = |key: &str| {
@@ -98,10 +106,12 @@ fn play_lag(stage: &WatchedClusters<'_>, cluster: &Cluster, truth: &ServerState,
     act.wait_until_visible(is_behind);
     let finding = act.expect_finding("replication_lag", Subject::Node(replica));
     assert_eq!(evidence(&finding, "basis"), "what it last acknowledged");
+
     if bytes > 50_000_000 {
         act.wait_until_visible(|| field("lag").is_some_and(|silent| silent >= 3));
         act.expect_finding("replication_lag_critical", Subject::Node(replica));
     }
+
     act.mark_repaired();
     cluster.resume(replica);
     act.allow(

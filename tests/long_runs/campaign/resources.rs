@@ -17,7 +17,8 @@ const POLLS_TO_CONFIRM: usize = 7;
 pub(crate) fn scenario(table: &Results) {
     let cluster = Cluster::of(3, 0).node_timeout_ms(3000).boot();
     let truth = ServerState::of(&[&cluster]);
-    let (first, second) = (cluster.primary(0), cluster.primary(1));
+    let first = cluster.primary(0);
+    let second = cluster.primary(1);
     write_bytes(first, 30_000_000, 3000);
     let stage = WatchedClusters::watch_healthy(&cluster, table);
 
@@ -33,6 +34,7 @@ pub(crate) fn scenario(table: &Results) {
     let is_set = |node: &str, name: &str, value: &str| {
         cluster.cli(node, &["CONFIG", "GET", name]).lines().nth(1) == Some(value)
     };
+
     let used = cluster.number(first, &["INFO", "memory"], "used_memory");
     let limit = format!("{:.0}", used / 0.9);
     let mut act = stage.measure("memory above 80 % with noeviction");
@@ -44,6 +46,7 @@ pub(crate) fn scenario(table: &Results) {
         ("noeviction".into(), format_mb(&limit))
     );
     act.allow("config_drift", "the settings change on one node after the other");
+
     act.mark_repaired();
     everywhere("maxmemory-policy", "allkeys-lru");
     act.expect_clear(|| truth.is_healthy());
@@ -67,6 +70,7 @@ pub(crate) fn scenario(table: &Results) {
     act.wait_until_visible(|| saved().as_deref() == Some("err"));
     let finding = act.expect_finding("persistence_failing", Subject::Node(second));
     assert_eq!(evidence(&finding, "failed"), "RDB save");
+
     act.mark_repaired();
     std::fs::remove_dir(&dump).expect("removed");
     cluster.cli(second, &["BGSAVE"]);
@@ -76,20 +80,22 @@ pub(crate) fn scenario(table: &Results) {
     set(&cluster, second, "maxclients", "60");
     let clients: Vec<_> = (0..50).map(|_| TcpStream::connect(second).expect("connect")).collect();
     let connected = || truth.info(second, "connected_clients").and_then(|count| count.parse::<u32>().ok());
-    act.wait_until_visible(|| connected() >= Some(50));
+    act.wait_until_visible(|| connected().is_some_and(|count| count >= 50));
     let finding = act.expect_finding_within(POLLS_TO_CONFIRM, "clients_near_limit", Subject::Node(second));
     assert_eq!(evidence(&finding, "maxclients"), "60");
     act.allow("nodes_differ", "its replica has the old limit");
+
     act.mark_repaired();
     drop(clients);
     set(&cluster, second, "maxclients", "10000");
-    act.expect_clear(|| connected() < Some(20));
+    act.expect_clear(|| connected().is_none_or(|count| count < 20));
 
     let mut act = stage.measure("a setting differs on one node");
     set(&cluster, second, "stop-writes-on-bgsave-error", "no");
     act.wait_until_visible(|| is_set(second, "stop-writes-on-bgsave-error", "no"));
     let finding = act.expect_finding("config_drift", Subject::Node(second));
     assert!(evidence(&finding, "settings").contains("stop-writes-on-bgsave-error"), "{finding:#?}");
+
     act.mark_repaired();
     set(&cluster, second, "stop-writes-on-bgsave-error", "yes");
     act.expect_clear(|| is_set(second, "stop-writes-on-bgsave-error", "yes"));

@@ -73,6 +73,7 @@ impl Results {
         // A second panic while the first one unwinds would abort the test program.
         let Ok(mut text) = self.rows.lock() else { return };
         self.seen_polls.lock().unwrap().push(rows.iter().filter_map(|row| row.seen_polls).collect());
+
         let mut what = what;
         if rows.is_empty() {
             writeln!(text, "| {what} | nothing | | | | |").expect("a string");
@@ -85,8 +86,11 @@ impl Results {
                 Some(after) if after < 0.0 => "before".to_owned(),
                 Some(after) => format!("{after:.1}"),
             };
-            let (code, seen) = (row.code, row.seen_after);
-            let (seen_polls, gone_polls) = (polls(row.seen_polls), polls(row.gone_polls));
+
+            let code = row.code;
+            let seen = row.seen_after;
+            let seen_polls = polls(row.seen_polls);
+            let gone_polls = polls(row.gone_polls);
             writeln!(text, "| {what} | `{code}`{times} | {seen:.1} | {seen_polls} | {gone} | {gone_polls} |")
                 .expect("a string");
             what = "";

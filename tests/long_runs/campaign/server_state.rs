@@ -96,6 +96,7 @@ impl ServerState {
             if !state.contains("cluster_state:ok") {
                 return Some(format!("{node} does not report cluster_state:ok: {state:?}"));
             }
+
             let flags = ["fail", "fail?", "handshake", "noaddr"];
             let is_bad = |row: &&NaiveRow| {
                 flags.iter().any(|flag| has(row, flag)) || !row.open.is_empty() || !row.connected
@@ -103,18 +104,22 @@ impl ServerState {
             if let Some(bad) = rows.iter().find(is_bad) {
                 return Some(format!("{node} has {bad:?}"));
             }
+
             let slots: usize = rows.iter().map(|row| row.slots.len()).sum();
             if slots != 16384 {
                 return Some(format!("{node} has {slots} assigned slots"));
             }
+
             let mut table: Vec<_> = rows.iter().map(NaiveRow::topology).collect();
             table.sort();
             tables.insert(table.concat(), node);
         }
-        let same = tables.len() == 1;
-        (!same)
-            .then(|| format!("the node tables differ: {tables:#?}"))
-            .or_else(|| self.find_replica_problem())
+
+        if tables.len() != 1 {
+            return Some(format!("the node tables differ: {tables:#?}"));
+        }
+
+        self.find_replica_problem()
     }
 
     fn find_replica_problem(&self) -> Option<String> {
@@ -126,6 +131,7 @@ impl ServerState {
             };
             offsets.insert(row.id.clone(), offset);
         }
+
         let (primaries, replicas): (Vec<_>, Vec<_>) = rows.iter().partition(|row| has(row, "master"));
         let is_behind = |row: &&&NaiveRow| {
             let primary = row.primary.as_ref().and_then(|id| offsets.get(id));
@@ -135,10 +141,17 @@ impl ServerState {
             let follows = |it: &&NaiveRow| it.primary.as_ref() == Some(&row.id);
             !row.slots.is_empty() && !replicas.is_empty() && !replicas.iter().any(follows)
         };
-        let epochs: BTreeSet<u64> = primaries.iter().map(|row| row.epoch).collect();
         let wrong = replicas.iter().find(is_behind).or_else(|| primaries.iter().find(is_alone));
-        let collide = epochs.len() != primaries.len();
-        wrong.map(|row| format!("{row:?}: {offsets:?}")).or(collide.then(|| "epochs collide".to_owned()))
+        if let Some(row) = wrong {
+            return Some(format!("{row:?}: {offsets:?}"));
+        }
+
+        let epochs: BTreeSet<u64> = primaries.iter().map(|row| row.epoch).collect();
+        if epochs.len() != primaries.len() {
+            return Some("epochs collide".to_owned());
+        }
+
+        None
     }
 }
 
@@ -146,7 +159,7 @@ thread_local! {
     static LAST_TROUBLE: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// The problem that the last call of `is_well` on this thread has found.
+/// The problem that the last call of [`ServerState::is_healthy`] on this thread has found.
 pub(crate) fn last_problem() -> Option<String> {
     LAST_TROUBLE.take()
 }
@@ -180,11 +193,14 @@ pub(crate) fn send_command(node: &str, command: &str) -> Option<String> {
     let mut stream = TcpStream::connect_timeout(&address, TIMEOUT).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     stream.write_all(format!("{command}\r\n").as_bytes()).ok()?;
-    let (mut head, mut byte) = (Vec::new(), [0]);
+
+    let mut head = Vec::new();
+    let mut byte = [0];
     while !head.ends_with(b"\r\n") {
         stream.read_exact(&mut byte).ok()?;
         head.push(byte[0]);
     }
+
     let length = std::str::from_utf8(&head).ok()?.strip_prefix('$')?.trim().parse().ok()?;
     let mut text = vec![0; length];
     stream.read_exact(&mut text).ok()?;

@@ -15,18 +15,23 @@ const POLLS_TO_COUNT: usize = 160;
 pub(crate) fn scenario(table: &Results) {
     let cluster = Cluster::of(3, 1).node_timeout_ms(3000).boot();
     let truth = ServerState::of(&[&cluster]);
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
+
     for key in 0..40 {
         assert_eq!(cluster.cli(source, &["SET", &format!("{{06S}}{key}"), "1"]), "OK");
     }
+
     let yaml =
         exporter_config(&[("e2e", source)], LIMITS).replace("sweep_interval: 3s", "sweep_interval: 500ms");
     let stage = WatchedClusters::with_config(&cluster, &yaml, table);
+
     let slot = |node: &str, words: &[&str]| {
         assert_eq!(cluster.cli(node, &[&["CLUSTER", "SETSLOT", "0"], words].concat()), "OK");
     };
     let is_open = |node: &str| truth.rows(node).iter().any(|row| !row.open.is_empty());
-    let (source_id, target_id) = (id(&cluster, source), id(&cluster, target));
+    let source_id = id(&cluster, source);
+    let target_id = id(&cluster, target);
 
     let mut act = stage.measure("slot open at the source only");
     slot(source, &["MIGRATING", &target_id]);
@@ -34,6 +39,7 @@ pub(crate) fn scenario(table: &Results) {
     let finding = act.expect_finding("migration_stalled", Subject::Whole);
     assert_eq!(evidence(&finding, "reasons"), "only_source_open: 0");
     assert_eq!((evidence(&finding, "source"), evidence(&finding, "target")), (source.into(), target.into()));
+
     act.mark_repaired();
     slot(source, &["STABLE"]);
     act.expect_clear(|| truth.is_healthy());
@@ -43,6 +49,7 @@ pub(crate) fn scenario(table: &Results) {
     act.wait_until_visible(|| is_open(target));
     let finding = act.expect_finding("migration_stalled", Subject::Whole);
     assert_eq!(evidence(&finding, "reasons"), "only_target_open: 0");
+
     act.mark_repaired();
     slot(target, &["STABLE"]);
     act.expect_clear(|| truth.is_healthy());
@@ -55,6 +62,7 @@ pub(crate) fn scenario(table: &Results) {
     assert_eq!(evidence(&finding, "reasons"), "no_progress: 0");
     assert_eq!(evidence(&finding, "keys_at_source"), "40");
     act.allow("migration_slow", "the limit of this check is shorter");
+
     act.mark_repaired();
     slot(source, &["STABLE"]);
     slot(target, &["STABLE"]);
@@ -68,12 +76,14 @@ pub(crate) fn scenario(table: &Results) {
     // BUMPEPOCH replies STILL if the node has the highest epoch already, which it may have after epoch collisions.
     let epoch = cluster.cli(target, &["CLUSTER", "BUMPEPOCH"]);
     assert!(epoch.starts_with("BUMPED") || epoch.starts_with("STILL"), "{epoch}");
+
     act.wait_until_visible(|| truth.owns(target, 0) && !truth.owns(source, 0));
     let finding = act.expect_finding_within(POLLS_TO_COUNT, "orphaned_keys", Subject::Node(source));
     assert_eq!(evidence(&finding, "keys"), "40");
     act.allow("slot_maps_disagree", "node tables get the new owner one after the other");
     act.allow("nodes_unexpected", "until then their slot counts differ");
     act.allow("keys_flushed", "the repair flushes the source");
+
     act.mark_repaired();
     slot(source, &["NODE", &target_id]);
     assert_eq!(cluster.cli(source, &["FLUSHALL"]), "OK");

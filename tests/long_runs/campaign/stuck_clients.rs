@@ -18,7 +18,7 @@ use crate::common::real_servers::Cluster;
 const CODE: &str = "failover_traffic_missing";
 const LIMITS: &str = "{ failover_recent_seconds: 6s, failover_traffic_seconds: 1s }";
 
-/// Opens a connection for each name. They read a key of slot 0 and ignore redirects, until the result is dropped.
+/// Opens a connection for each name. Each keeps reading a key of slot 0 and ignores redirects, until the result is dropped.
 fn start_clients(node: &str, names: &[&str]) -> Sender<()> {
     let mut streams = Vec::new();
     for name in names {
@@ -26,6 +26,7 @@ fn start_clients(node: &str, names: &[&str]) -> Sender<()> {
         send(&mut stream, &format!("CLIENT SETNAME {name}"), 1).expect("a reply");
         streams.push(stream);
     }
+
     let (running, stopped) = channel();
     std::thread::spawn(move || {
         while stopped.recv_timeout(Duration::from_millis(50)) == Err(RecvTimeoutError::Timeout) {
@@ -37,10 +38,14 @@ fn start_clients(node: &str, names: &[&str]) -> Sender<()> {
 
 fn send(stream: &mut BufReader<TcpStream>, command: &str, times: usize) -> std::io::Result<()> {
     stream.get_mut().write_all(format!("{command}\r\n").repeat(times).as_bytes())?;
-    stream.lines().take(times).try_for_each(|line| line.map(drop))
+    for line in stream.lines().take(times) {
+        line?;
+    }
+    Ok(())
 }
 
-/// Keys are counted only once: for each of the two exporters, the commands of the other are those of a client.
+/// The configuration of an exporter that logs in as `user`. It counts the keys only once, because each of the two
+/// exporters takes the commands of the other for those of a client.
 fn config(user: &str, node: &str) -> String {
     let config = exporter_config(&[("e2e", &format!("redis://{user}:pw@{node}"))], LIMITS);
     config.replace("sweep_interval: 3s", "sweep_interval: 1h")
@@ -48,18 +53,25 @@ fn config(user: &str, node: &str) -> String {
 
 pub(crate) fn scenario(table: &Results) {
     let cluster = Cluster::of(3, 1).node_timeout_ms(5000).boot();
-    let (truth, old, new) = (ServerState::of(&[&cluster]), cluster.primary(0), cluster.replica(0));
+    let truth = ServerState::of(&[&cluster]);
+    let old = cluster.primary(0);
+    let new = cluster.replica(0);
+
     add_monitor(&cluster);
     cluster.all(&["ACL", "SETUSER", "few", "on", ">pw", "+@all", "-client|list"]);
+
     let [stage, few] =
         ["monitor", "few"].map(|user| WatchedClusters::with_config(&cluster, &config(user, old), table));
+
     let stuck = start_clients(old, &["checkout", "checkout", "search"]);
     few.wait_for_polls(now(), 20);
 
     let mut act = stage.measure("clients stay at the old primary");
     cluster.cli(new, &["CLUSTER", "FAILOVER"]);
     act.wait_until_visible(|| truth.info(old, "role").as_deref() == Some("slave") && truth.is_healthy());
-    assert_eq!(evidence(&act.expect_finding_after(2, CODE, Subject::Shard), "old_primary"), old);
+    let finding = act.expect_finding_after(2, CODE, Subject::Shard);
+    assert_eq!(evidence(&finding, "old_primary"), old);
+
     for (watched, name, text) in [
         (&stage, "redirected_clients", "checkout (2), search (1)"),
         (&few, "clients_not_listed", "the exporter's user lacks +client|list"),
@@ -71,6 +83,7 @@ pub(crate) fn scenario(table: &Results) {
                 .any(|(key, value)| key == name && value.contains(text))
         });
     }
+
     stage.wait_for_polls(now(), 3);
     let statistics = cluster.cli(old, &["INFO", "commandstats"]);
     let calls = statistics.lines().find(|line| line.starts_with("cmdstat_client|list:calls=1,"));

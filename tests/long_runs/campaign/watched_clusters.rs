@@ -47,7 +47,7 @@ pub(crate) const LIMITS: &str = "{ failover_recent_seconds: 6s, full_resyncs_win
 /// Default limits, except that a failover is reported for seconds and not for a quarter of an hour.
 pub(crate) const DEFAULTS: &str = "{ failover_recent_seconds: 6s }";
 
-/// A scenario has one fault after the other, and adds nodes before it gives them work.
+/// Checks that the scenarios would set off: they play one fault after the other, and add nodes before these get work.
 const DISABLED: &str = "{ slots_flapping: { enabled: false }, slots_interrupted: { enabled: false }, \
      nodes_misplaced: { enabled: false } }";
 
@@ -120,11 +120,12 @@ impl<'t> WatchedClusters<'t> {
         Self::with_config(cluster, &exporter_config(&[("e2e", cluster.primary(0))], LIMITS), table)
     }
 
-    /// The same with another configuration.
+    /// Like [`Self::watch_healthy`], with the configuration `yaml`.
     pub(crate) fn with_config(cluster: &Cluster, yaml: &str, table: &'t Results) -> Self {
         let truth = ServerState::of(&[cluster]);
         wait_until("the cluster is healthy at the start", || truth.is_healthy());
         let stage = Self::watch(yaml, table);
+
         // Checks that compare two polls have a result from the second poll on.
         stage.wait_for_polls(now(), 2);
         let firing = stage.firing();
@@ -136,12 +137,14 @@ impl<'t> WatchedClusters<'t> {
     pub(crate) fn watch(yaml: &str, table: &'t Results) -> Self {
         let config = load_config(yaml);
         let names = config.clusters.iter().map(|cluster| cluster.name.to_string()).collect();
+
         let notes = Arc::<Mutex<Vec<PollFindings>>>::default();
         let (end, ended) = watch::channel(false);
         let watcher = {
             let notes = Arc::clone(&notes);
             spawn(move || run_poll_loops(&config, &notes, &ended))
         };
+
         Self { polls: notes, names, end, watcher: Some(watcher), table }
     }
 
@@ -188,7 +191,7 @@ impl<'t> WatchedClusters<'t> {
     ) {
         for count in 1..=polls {
             wait_until("new polls", || {
-                // First, so that the condition sees this poll.
+                // The polls are counted first, so that the condition sees every poll that was counted.
                 let has_polled = self.nth_poll_since(since, count).is_some();
                 holds() || has_polled
             });
@@ -209,6 +212,7 @@ impl Drop for WatchedClusters<'_> {
 fn run_poll_loops(config: &Config, notes: &Mutex<Vec<PollFindings>>, ended: &watch::Receiver<bool>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let context = PollerContext::default();
+
     let loops = config.clusters.iter().map(|cluster| {
         let mut poller = Poller::new(cluster, config.poll, History::default(), context.clone());
         let (publish, mut results) = watch::channel(None::<Arc<PollResult>>);
@@ -229,6 +233,7 @@ fn run_poll_loops(config: &Config, notes: &Mutex<Vec<PollFindings>>, ended: &wat
             }
         }
     });
+
     runtime.block_on(join_all(loops));
 }
 
