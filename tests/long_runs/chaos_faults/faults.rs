@@ -61,10 +61,12 @@ impl Clusters {
         let entry = |name: &str, seeds: &str| format!("  - {{name: {name}, seeds: [{seeds}]}}\n");
         let address = |fleet: &Fleet, node| format!("\"{}\"", fleet.address(node));
         let mut yaml = format!("clusters:\n{}", entry(HEALTHY, &address(&self.healthy, 0)));
+
         let names = ["slow", PANICS, "added-and-removed"];
         for (at, name) in names.iter().take(if with_last { 3 } else { 2 }).enumerate() {
             yaml += &entry(name, &address(&self.others, at * FEW));
         }
+
         for cluster in 0..UNRESOLVED {
             let seeds = host_names(cluster).map(|name| format!("\"{name}:6379\""));
             yaml += &entry(&format!("unresolved-{cluster}"), &seeds.join(", "));
@@ -87,6 +89,7 @@ impl Clusters {
         // After a panic the loop starts without history and gets one result, so that the pause before the next start
         // stays short.
         exporter.panic_in(&[&format!("{PANICS} with history")]);
+
         let mut faults = FaultCounts { reloads: 0, reloads_failed: Vec::new(), clock_steps: 0 };
         let mut due = Instant::now();
         for turn in 0.. {
@@ -96,17 +99,18 @@ impl Clusters {
             if over.is() {
                 break;
             }
+
             due += RELOADED_EVERY;
             if has_clock && turn % 2 == 0 {
                 exporter.set_wall_clock(CLOCKS[turn / 2 % CLOCKS.len()]);
                 faults.clock_steps += 1;
             }
+
             exporter.write_file(&self.yaml(turn % 2 == 1));
             match exporter.ask("POST", "/-/reload", "") {
                 Some(response) if response.code == 200 => faults.reloads += 1,
-                response => faults
-                    .reloads_failed
-                    .push(response.map_or("no response".to_owned(), |response| response.body)),
+                Some(response) => faults.reloads_failed.push(response.body),
+                None => faults.reloads_failed.push("no response".to_owned()),
             }
         }
         faults

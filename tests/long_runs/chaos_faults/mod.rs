@@ -66,14 +66,18 @@ fn healthy_cluster_is_polled_and_served_while_everything_else_fails() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.expect("a runtime");
     let dns = runtime.block_on(DnsServer::start());
-    let (clusters, notify_socket) = (Clusters::start(), NotifySocket::bind());
-    let (resolv_conf, socket) = (dns.path("resolv.conf"), notify_socket.path());
+    let clusters = Clusters::start();
+    let notify_socket = NotifySocket::bind();
+
+    let resolv_conf = dns.path("resolv.conf");
+    let socket = notify_socket.path();
     let environment = [
         ("RCE_RESOLV_CONF", resolv_conf.to_str().expect("UTF-8")),
         ("RCE_DNS_PORT", &dns.port().to_string()),
         ("NOTIFY_SOCKET", socket.to_str().expect("UTF-8")),
         ("WATCHDOG_USEC", &form.watchdog.as_micros().to_string()),
     ];
+
     let (exporter, has_clock) = Exporter::with_environment(&clusters.yaml(true), &FLAGS, &environment);
     exporter.until("all nodes reply", |samples| {
         let reachable = samples.find("rediscluster_nodes_reachable", &[("redis_cluster", HEALTHY)]);
@@ -82,13 +86,16 @@ fn healthy_cluster_is_polled_and_served_while_everything_else_fails() {
 
     let measured = measure(&form, &exporter, has_clock, &clusters, &dns, &notify_socket);
     std::io::stderr().write_all(format!("\n{}\n", measured.tables()).as_bytes()).expect("stderr");
+
     assert!(measured.panics >= 2.0, "{} panics", measured.panics);
     assert_eq!(measured.unresolved, UNRESOLVED * SEEDS, "queried host names");
     assert!(measured.slow.opened >= slow_clients::HELD, "{} slow clients", measured.slow.opened);
     assert!(measured.faults.reloads > 0 && (measured.faults.clock_steps > 0 || !has_clock));
+
     let broken: Vec<_> = measured.requirements().into_iter().filter(|one| !one.holds).collect();
     let broken: Vec<_> = broken.iter().map(|one| format!("{}: {}", one.what, one.found)).collect();
     assert!(broken.is_empty(), "{broken:#?}\n{}", exporter.log());
+
     assert!(exporter.terminate().success());
     if form.is_long {
         Table::Chaos.update(&measured.summary_rows());
@@ -104,7 +111,8 @@ fn measure(
     dns: &DnsServer,
     notify_socket: &NotifySocket,
 ) -> Measurements {
-    let (calm_over, over) = (Over::default(), Over::default());
+    let calm_over = Over::default();
+    let over = Over::default();
     let address = &*exporter.address;
     scope(|scope| {
         let _raised = (Raise(&calm_over), Raise(&over));
@@ -116,22 +124,28 @@ fn measure(
 
         let events = events(exporter);
         dns.questions();
-        let (from, polls) = (Instant::now(), counted(exporter, "polls", HEALTHY));
+        let from = Instant::now();
+        let polls = counted(exporter, "polls", HEALTHY);
+
         let held = scope.spawn(|| slow_clients::hold(address, &over));
         let faults = scope.spawn(|| clusters.inject(exporter, has_clock, dns, &over));
         let disturbed = scope.spawn(|| ask(address, &SCRAPES, SCRAPED, &over));
         while from.elapsed() < form.disturbed && !faults.is_finished() {
             sleep(Duration::from_millis(100));
         }
-        let (polls, lasted) = (counted(exporter, "polls", HEALTHY) - polls, from.elapsed());
+
+        let polls = counted(exporter, "polls", HEALTHY) - polls;
+        let lasted = from.elapsed();
         let panics = counted(exporter, "polls_panicked", PANICS);
         let new_events = self::events(exporter).into_iter().filter(|event| !events.contains(event)).collect();
         over.set();
+
         let mut pings = pings.join().expect("the reader of the socket");
         let times = pings.len();
         pings.push(Instant::now());
         let asked = dns.questions();
         let is_asked = |name: &String| asked.contains(name);
+
         Measurements {
             nodes: clusters.nodes(),
             interval: INTERVAL,

@@ -29,11 +29,16 @@ impl NotifySocket {
 
     /// Reads until `over` is set, and returns the times of the watchdog messages.
     pub(crate) fn read_pings(&self, over: &Over) -> Vec<Instant> {
-        let (mut pings, mut buffer) = (Vec::new(), [0; 256]);
+        let mut pings = Vec::new();
+        let mut buffer = [0; 256];
         while !over.is() {
             let Ok(size) = self.socket.recv(&mut buffer) else { continue };
             let text = std::str::from_utf8(&buffer[..size]).expect("UTF-8");
-            pings.extend(text.lines().filter(|line| *line == "WATCHDOG=1").map(|_| Instant::now()));
+            for line in text.lines() {
+                if line == "WATCHDOG=1" {
+                    pings.push(Instant::now());
+                }
+            }
         }
         pings
     }

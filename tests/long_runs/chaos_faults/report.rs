@@ -50,11 +50,13 @@ pub(crate) struct Requirement {
 
 impl Scrapes {
     pub(crate) fn from_tallies(tallies: Tallies) -> Self {
-        let (mut took, mut failures) = (Vec::new(), Vec::new());
+        let mut took = Vec::new();
+        let mut failures = Vec::new();
         for tally in tallies.into_values() {
             took.extend(tally.took.iter().map(|microseconds| f64::from(*microseconds) / 1000.0));
             failures.extend(tally.failures);
         }
+
         took.sort_by(f64::total_cmp);
         Self { took, failures }
     }
@@ -66,7 +68,9 @@ impl Scrapes {
     }
 
     fn row(&self, name: &str) -> String {
-        let (half, most, all) = (self.quantile(0.5), self.quantile(0.99), self.quantile(1.0));
+        let half = self.quantile(0.5);
+        let most = self.quantile(0.99);
+        let all = self.quantile(1.0);
         format!("| {name} | {} | {half:.1} | {most:.1} | {all:.0} |\n", self.took.len())
     }
 }
@@ -78,10 +82,12 @@ impl Measurements {
 
     pub(crate) fn requirements(&self) -> Vec<Requirement> {
         let requirement = |what: String, found: String, holds| Requirement { what, found, holds };
-        let (intervals, percent) = (self.intervals(), self.wanted * 100.0);
+        let intervals = self.intervals();
+        let percent = self.wanted * 100.0;
         let reloads = self.faults.reloads + self.faults.reloads_failed.len();
         let failed = &self.disturbed.failures;
         let slowdown = self.disturbed.quantile(0.5) / self.calm.quantile(0.5);
+
         vec![
             requirement(
                 format!("the healthy cluster gets a new result in {percent:.0} % of its intervals"),
@@ -132,7 +138,9 @@ impl Measurements {
     pub(crate) fn summary_rows(&self) -> String {
         let minutes = self.lasted.as_secs_f64() / 60.0;
         let mut rows = format!("| run | {minutes:.0} minutes, {} simulated nodes |\n", self.nodes);
-        rows.extend(self.requirements().iter().map(|row| format!("| {} | {} |\n", row.what, row.found)));
+        for row in self.requirements() {
+            rows += &format!("| {} | {} |\n", row.what, row.found);
+        }
         rows
     }
 }

@@ -44,7 +44,7 @@ fn modified(file: &Path) -> SystemTime {
     fs::metadata(file).unwrap().modified().unwrap()
 }
 
-/// Does not sleep, because a save takes about a millisecond.
+/// Waits until `holds` returns true. It does not sleep, because a save takes about a millisecond.
 fn spin_until(what: &str, holds: impl Fn() -> bool) {
     let started = Instant::now();
     while !holds() {
@@ -55,9 +55,11 @@ fn spin_until(what: &str, holds: impl Fn() -> bool) {
 
 /// Starts the exporter and kills it.
 fn kill_at(moment: Moment, directory: &StateDirectory, seed: &str, log: &Path) {
-    let (file, temporary) = (directory.file(), directory.join(TEMPORARY));
+    let file = directory.file();
+    let temporary = directory.join(TEMPORARY);
     let mut saved_at = modified(&file);
     let mut child = spawn(directory, seed, log);
+
     match moment {
         Moment::Any => sleep(Duration::from_millis(random_range(0..300))),
         Moment::FirstSave => {}
@@ -67,6 +69,7 @@ fn kill_at(moment: Moment, directory: &StateDirectory, seed: &str, log: &Path) {
             kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
         }
     }
+
     if !matches!(moment, Moment::Any) {
         spin_until("a save", || temporary.exists() || modified(&file) != saved_at);
         let at = Instant::now() + Duration::from_micros(random_range(0..400));
@@ -80,9 +83,13 @@ fn starts_with_the_last_complete_state_after_each_kill() {
     if !available(&server()) {
         return;
     }
+
     let kills: usize = std::env::var("KILLS").map_or(12, |kills| kills.parse().unwrap());
-    let (cluster, directory, logs) = (Cluster::of(3, 0).boot(), StateDirectory::new(), StateDirectory::new());
+    let cluster = Cluster::of(3, 0).boot();
+    let directory = StateDirectory::new();
+    let logs = StateDirectory::new();
     let seed = cluster.primary(0);
+
     write_keys(&cluster);
     let exporter = directory.start(seed);
     lose_keys(&cluster);
@@ -93,8 +100,12 @@ fn starts_with_the_last_complete_state_after_each_kill() {
     for moment in MOMENTS.into_iter().cycle().take(kills) {
         let before = modified(&directory.file());
         kill_at(moment, &directory, seed, &logs.join("log"));
-        interrupted += usize::from(directory.join(TEMPORARY).exists());
-        let (bytes, saved_at) = (fs::read(directory.file()).unwrap(), modified(&directory.file()));
+        if directory.join(TEMPORARY).exists() {
+            interrupted += 1;
+        }
+
+        let bytes = fs::read(directory.file()).unwrap();
+        let saved_at = modified(&directory.file());
         SavedState::from_bytes(&bytes, WallClock::default())
             .unwrap_or_else(|error| panic!("{moment:?}: {error}"));
         assert!(saved_at >= before, "{moment:?}: an older file is back");
@@ -104,10 +115,12 @@ fn starts_with_the_last_complete_state_after_each_kill() {
         let log = fs::read_to_string(logs.join("log")).unwrap() + &stop(exporter);
         let saved_at = WallTime(saved_at.duration_since(UNIX_EPOCH).unwrap().as_micros() as u64).to_rfc3339();
         assert!(log.contains(&format!("event=state_read cluster={CLUSTER} saved_at={saved_at}")), "{log}");
+
         for event in ["state_set_aside", "state_not_read", "state_save_failed"] {
             assert_eq!(count_messages(&log, event), 0, "{moment:?}: {log}");
         }
         assert_eq!(directory.names(), [".e2e.state.lock", "e2e.state.json"], "{moment:?}");
     }
+
     println!("{kills} kills, {interrupted} of them between the beginning of a write and its rename");
 }

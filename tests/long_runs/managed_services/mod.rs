@@ -32,6 +32,7 @@ fn services_are_judged_like_plain_redis() {
     if !available(&server()) {
         return;
     }
+
     let chosen = std::env::var("MANAGED").unwrap_or_default();
     let is_chosen = |name: &str| match chosen.as_str() {
         "" => SHORT.contains(&name),
@@ -41,6 +42,7 @@ fn services_are_judged_like_plain_redis() {
     let healthy_for = Duration::from_secs(if chosen.is_empty() { 10 } else { 60 });
     let played: Vec<_> = profiles().into_iter().filter(|(name, _)| is_chosen(name)).collect();
     assert!(!played.is_empty(), "no profile {chosen}");
+
     let mut failures = String::new();
     for (name, profile) in played {
         let result = play(&profile, healthy_for);
@@ -52,6 +54,7 @@ fn services_are_judged_like_plain_redis() {
             }
         }
     }
+
     assert!(failures.is_empty(), "{failures}");
 }
 
@@ -67,13 +70,16 @@ fn play(profile: &Profile, healthy_for: Duration) -> Result<String, String> {
     // The proxy forwards one request after the other, and some requests count a thousand slots.
     let flags = ["--poll.interval", "1s", "--poll.timeout", "900ms"];
     let exporter = Exporter::with_file_and(&configuration(profile, &announced, &proxy.addresses), &flags);
+
     watch_healthy(&exporter, healthy_for)?;
     let json = read(&exporter);
     let not_applicable = json["not_applicable"].as_array().into_iter().flatten();
     let not_applicable: Vec<&str> = not_applicable.filter_map(|check| check["check"].as_str()).collect();
+
     cluster.kill(cluster.primary(0));
     until(&exporter, "the primary is missed", |json| !codes(json, &["P1", "P2"]).is_empty())?;
     until(&exporter, "a replica has taken over", |json| codes(json, &["P1"]).is_empty())?;
+
     cluster.kill(cluster.replica(0));
     // Where the service shows a single shard, nothing replies any more.
     let is_lost = |json: &Value| {
@@ -83,6 +89,7 @@ fn play(profile: &Profile, healthy_for: Duration) -> Result<String, String> {
     until(&exporter, "the lost shard is a P1", is_lost)?;
     sleep(Duration::from_secs(3));
     until(&exporter, "it stays one", is_lost)?;
+
     Ok(not_applicable.join(", "))
 }
 
@@ -110,8 +117,10 @@ fn watch_healthy(exporter: &Exporter, duration: Duration) -> Result<(), String> 
         if !found.is_empty() {
             return Err(format!("the healthy cluster has {found:?}: {}", json["findings"]));
         }
+
         sleep(Duration::from_millis(250));
     }
+
     until(exporter, "every check has a result, or a reason that names the service", |json| {
         json["unknown"].as_array().is_some_and(Vec::is_empty)
     })
@@ -129,7 +138,7 @@ fn codes(json: &Value, severities: &[&str]) -> Vec<String> {
     find_codes(json, severities, |_| true)
 }
 
-/// The same for some findings only.
+/// Codes of the findings that have one of these severities and for which `is_relevant` holds.
 fn find_codes(json: &Value, severities: &[&str], is_relevant: impl Fn(&Value) -> bool) -> Vec<String> {
     let text = |finding: &Value, key: &str| finding[key].as_str().unwrap_or_default().to_owned();
     let findings = json["findings"].as_array().into_iter().flatten();
@@ -137,7 +146,7 @@ fn find_codes(json: &Value, severities: &[&str], is_relevant: impl Fn(&Value) ->
     wanted.filter(|finding| is_relevant(finding)).map(|finding| text(finding, "check")).collect()
 }
 
-/// Waits until the result fulfils a condition; the error has the last one.
+/// Waits until the cluster's result fulfils a condition. After the time limit, the error has the last result.
 fn until(exporter: &Exporter, what: &str, holds: impl Fn(&Value) -> bool) -> Result<(), String> {
     let end = Instant::now() + LIMIT;
     loop {
@@ -146,7 +155,8 @@ fn until(exporter: &Exporter, what: &str, holds: impl Fn(&Value) -> bool) -> Res
             return Ok(());
         }
         if Instant::now() > end {
-            let (findings, unknown) = (&json["findings"], &json["unknown"]);
+            let findings = &json["findings"];
+            let unknown = &json["unknown"];
             return Err(format!(
                 "not within {LIMIT:?}: {what}\n  findings: {findings}\n  unknown: {unknown}"
             ));

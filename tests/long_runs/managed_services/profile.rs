@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use redis_cluster_exporter::model::reply::Reply;
 use redis_cluster_exporter::model::service::{SERVICES, Service};
 
-/// Words by name; the order does not matter.
+/// Values by the name of their field; the order does not matter.
 type Texts = BTreeMap<String, String>;
 
-/// One profile. The file describes its keys.
+/// What one managed service does. `profiles.toml` describes the fields.
 #[derive(Clone, Debug, Default, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Profile {
@@ -81,14 +81,16 @@ impl ShownCluster {
     /// Host and port that the service announces for an endpoint.
     pub(crate) fn announced(&self, endpoint: usize) -> (String, u16) {
         let numbers = [("{shard}", endpoint % self.shards() + 1), ("{member}", endpoint / self.shards() + 1)];
-        let host = numbers
-            .iter()
-            .fold(self.profile.host.clone(), |host, (name, number)| host.replace(name, &number.to_string()));
+        let mut host = self.profile.host.clone();
+        for (name, number) in numbers {
+            host = host.replace(name, &number.to_string());
+        }
+
         let has_own_host = host != self.profile.host;
         (host, self.profile.port + if has_own_host { 0 } else { endpoint as u16 })
     }
 
-    /// The real nodes to which an endpoint may lead, the preferred role, and whether the other role does too.
+    /// The ports of the real nodes to which an endpoint may lead, best first, and the role that the node must have, if any.
     pub(crate) fn candidates(&self, endpoint: usize) -> (Vec<u16>, Option<&'static str>) {
         let shard = |shard: usize| vec![self.nodes[shard], self.nodes[shard + self.shards()]];
         match (self.profile.endpoints, endpoint) {
@@ -108,6 +110,7 @@ impl ShownCluster {
         let fill = |text: &str| {
             Some(Reply::error(&text.replace("{command}", &command).replace("{subcommand}", &subcommand)))
         };
+
         let listed = profile
             .refuse
             .iter()
@@ -115,12 +118,15 @@ impl ShownCluster {
         if let Some((text, _)) = listed {
             return fill(text);
         }
+
         if command == "CLUSTER" && !profile.cluster.is_empty() && !profile.cluster.contains(&subcommand) {
             return fill(&profile.cluster_refusal);
         }
+
         if both != "CONFIG GET" || profile.settings.is_empty() {
             return None;
         }
+
         match &words[2..] {
             [name] if profile.settings.contains(name) => None,
             [_] => Some(profile.settings_refusal.as_deref().map_or(Reply::Array(Vec::new()), Reply::error)),
@@ -131,7 +137,11 @@ impl ShownCluster {
     /// The reply of a node, as the service shows it at this endpoint.
     pub(crate) fn rewrite(&self, endpoint: usize, words: &[String], reply: Reply) -> Reply {
         let request = words.iter().take(2).map(|word| word.to_uppercase()).collect::<Vec<_>>().join(" ");
-        let Some(text) = reply.text().filter(|_| matches!(reply, Reply::Bulk(_))) else { return reply };
+        if !matches!(reply, Reply::Bulk(_)) {
+            return reply;
+        }
+        let Some(text) = reply.text() else { return reply };
+
         let text = match request.as_str() {
             "CLUSTER NODES" => self.cluster_nodes(endpoint, text),
             "CLUSTER INFO" if !self.profile.cluster_info.is_empty() => {
@@ -147,10 +157,12 @@ impl ShownCluster {
     fn cluster_nodes(&self, endpoint: usize, text: &str) -> String {
         let rows: Vec<(usize, Columns<'_>)> = text.lines().filter_map(|line| self.find_row(line)).collect();
         let row_of = |node: usize| rows.iter().find(|(found, _)| *found == node).map(|(_, columns)| columns);
+
         let mut shown = String::new();
         for at in 0..self.endpoint_count() {
             let node = if self.profile.endpoints == Endpoints::Pair { at * self.shards() } else { at };
             let Some(row) = row_of(node) else { continue };
+
             let (flags, primary, slots) = match self.profile.endpoints {
                 Endpoints::Nodes => (row[2].replace("myself,", ""), row[3], row[8..].join(" ")),
                 Endpoints::Shards => {
@@ -165,6 +177,7 @@ impl ShownCluster {
                 Endpoints::Pair if at == 0 => ("master".to_owned(), "-", "0-16383".to_owned()),
                 Endpoints::Pair => ("slave".to_owned(), row_of(0).map_or("-", |row| row[0]), String::new()),
             };
+
             let myself = if at == endpoint { "myself," } else { "" };
             let (host, port) = self.announced(at);
             let bus = u32::from(port) + 10_000;
@@ -175,11 +188,13 @@ impl ShownCluster {
             } else {
                 (flags, row[4..7].join(" "), row[7])
             };
+
             let line =
                 format!("{} {host}:{port}@{bus} {myself}{flags} {primary} {times} {link} {slots}", row[0]);
             shown.push_str(line.trim_end());
             shown.push('\n');
         }
+
         shown
     }
 
@@ -198,6 +213,7 @@ impl ShownCluster {
                 None => name == field,
             })
         };
+
         let mut changed = profile.info.clone();
         let mut lines = Vec::new();
         for line in text.lines() {
@@ -205,6 +221,7 @@ impl ShownCluster {
                 lines.push(line.to_owned());
                 continue;
             };
+
             let is_hidden = matches(&profile.info_without, field)
                 || !(profile.info_only.is_empty() || matches(&profile.info_only, field));
             let value = changed.remove(field).unwrap_or_else(|| self.announced_replica(field, value));
@@ -212,6 +229,7 @@ impl ShownCluster {
                 lines.push(format!("{field}:{value}"));
             }
         }
+
         let added = changed.iter().map(|(field, value)| format!("{field}:{value}"));
         lines.splice(1..1, added);
         lines.join("\r\n") + "\r\n"
@@ -219,10 +237,13 @@ impl ShownCluster {
 
     /// A `slaveN` line with the address that the service announces; other values as they are.
     fn announced_replica(&self, field: &str, value: &str) -> String {
-        let port = || value.split(",port=").nth(1)?.split(',').next()?.parse::<u16>().ok();
         let is_replica = field.strip_prefix("slave").is_some_and(|rest| rest.parse::<u8>().is_ok());
-        let node =
-            port().filter(|_| is_replica).and_then(|port| self.nodes.iter().position(|node| *node == port));
+        if !is_replica {
+            return value.to_owned();
+        }
+
+        let port = || value.split(",port=").nth(1)?.split(',').next()?.parse::<u16>().ok();
+        let node = port().and_then(|port| self.nodes.iter().position(|node| *node == port));
         match (node, self.profile.endpoints) {
             (Some(node), Endpoints::Nodes) => {
                 let (host, port) = self.announced(node);
@@ -240,6 +261,7 @@ fn every_service_has_a_profile() {
     for service in SERVICES {
         assert!(service.name == "self_hosted" || played.contains_key(service.name), "{}", service.name);
     }
+
     for (name, profile) in played {
         assert!(!profile.guess.is_empty(), "{name} does not say what is a guess");
         let service = profile.service.as_deref();

@@ -11,7 +11,7 @@ use redis_cluster_exporter::model::reply::Reply;
 use super::profile::ShownCluster;
 use crate::common::fake_node::resp::take_request;
 
-/// The running endpoints. They end when it is dropped.
+/// The running endpoints. They end when the proxy is dropped.
 pub(crate) struct Proxy {
     /// Listen address of each endpoint.
     pub(crate) addresses: Vec<String>,
@@ -22,23 +22,29 @@ pub(crate) struct Proxy {
 impl Proxy {
     /// Starts one listener for each endpoint.
     pub(crate) fn start(cluster: ShownCluster) -> Self {
-        let (cluster, has_ended) = (Arc::new(cluster), Arc::new(AtomicBool::new(false)));
-        let (mut addresses, mut acceptors) = (Vec::new(), Vec::new());
+        let cluster = Arc::new(cluster);
+        let has_ended = Arc::new(AtomicBool::new(false));
+        let mut addresses = Vec::new();
+        let mut acceptors = Vec::new();
+
         for endpoint in 0..cluster.endpoint_count() {
             let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
             addresses.push(listener.local_addr().expect("address").to_string());
-            let (cluster, has_ended) = (Arc::clone(&cluster), Arc::clone(&has_ended));
+
+            let cluster = Arc::clone(&cluster);
+            let has_ended = Arc::clone(&has_ended);
             acceptors.push(spawn(move || {
                 for client in listener.incoming().flatten() {
                     if has_ended.load(Ordering::SeqCst) {
                         return;
                     }
                     let cluster = Arc::clone(&cluster);
-                    // It ends when either side closes the connection.
+                    // The thread ends when either side closes the connection.
                     spawn(move || drop(serve(&cluster, endpoint, client)));
                 }
             }));
         }
+
         Self { addresses, has_ended, acceptors }
     }
 }
@@ -47,21 +53,28 @@ impl Drop for Proxy {
     fn drop(&mut self) {
         self.has_ended.store(true, Ordering::SeqCst);
         // Wakes the threads that accept connections.
-        self.addresses.iter().for_each(|address| drop(TcpStream::connect(address)));
-        self.acceptors.drain(..).for_each(|acceptor| drop(acceptor.join()));
+        for address in &self.addresses {
+            drop(TcpStream::connect(address));
+        }
+        for acceptor in self.acceptors.drain(..) {
+            drop(acceptor.join());
+        }
     }
 }
 
 fn serve(cluster: &ShownCluster, endpoint: usize, mut client: TcpStream) -> Result<(), Error> {
     let Some(mut node) = connect(cluster, endpoint) else { return Ok(()) };
     client.set_nodelay(true)?;
-    let (mut requests, mut chunk) = (Vec::new(), [0; 4096]);
+
+    let mut requests = Vec::new();
+    let mut chunk = [0; 4096];
     loop {
         let length = client.read(&mut chunk)?;
         if length == 0 {
             return Ok(());
         }
         requests.extend_from_slice(&chunk[..length]);
+
         let mut replies = Vec::new();
         while let Some(words) = take_request(&mut requests) {
             let reply = match cluster.refusal(&words) {
@@ -70,6 +83,7 @@ fn serve(cluster: &ShownCluster, endpoint: usize, mut client: TcpStream) -> Resu
             };
             reply.write_resp(&mut replies);
         }
+
         client.write_all(&replies)?;
     }
 }
@@ -91,7 +105,9 @@ fn exchange(node: &mut TcpStream, words: &[String]) -> Result<Reply, Error> {
     let mut bytes = Vec::new();
     Reply::Array(words.collect()).write_resp(&mut bytes);
     node.write_all(&bytes)?;
-    let (mut reply, mut chunk) = (Vec::new(), vec![0; 1 << 16]);
+
+    let mut reply = Vec::new();
+    let mut chunk = vec![0; 1 << 16];
     loop {
         let length = node.read(&mut chunk)?;
         if length == 0 {

@@ -22,10 +22,18 @@ const UNREACHABLE: &str = "RedisClusterClusterUnreachable";
 /// Longer than a hold, or than the end of an alert, with all intervals that follow.
 const PATIENCE: Duration = Duration::from_secs(400);
 
-/// One notification of a pager: its webhook, the name of its alerts, whether they have the label `together`, and their clusters.
-type Page = (String, String, bool, BTreeSet<String>);
+/// One notification of a pager.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Page {
+    webhook: String,
+    /// The name of its alerts.
+    alert: String,
+    /// Whether its alerts have the label `together`.
+    is_together: bool,
+    clusters: BTreeSet<String>,
+}
 
-/// The chain, whose second exporter watches only a cluster that is not part of the test.
+/// Simulated clusters and the alerting chain. At first both exporters watch only a spare cluster that is not part of the test.
 struct Platform {
     chain: AlertingChain,
     fleet: Fleet,
@@ -38,11 +46,13 @@ impl Platform {
         if !available(&prometheus_program()) || !available(&alertmanager_program()) {
             return None;
         }
+
         let fleet =
             Fleet::start(Shape { clusters: clusters + 1, primaries: PRIMARIES, replicas: 0 }, 0).unwrap();
         let chain =
             AlertingChain::start(&[("spare", &fleet.address(clusters * PRIMARIES).to_string())], true);
         chain.change_routes(|config| add_documented_route(config, &chain.receiver.address));
+
         Some(Self { chain, fleet, clusters })
     }
 
@@ -51,8 +61,10 @@ impl Platform {
         let clusters = (0..self.clusters).map(
             |number| json!({ "name": name(number), "seeds": [seed(number)], "owner": OWNERS[number % 3].0 }),
         );
+
         let config =
             json!({ "defaults": { "environment": "production" }, "clusters": Value::from_iter(clusters) });
+
         let exporter = self.chain.exporter(exporter);
         exporter.reload(&config.to_string());
         exporter
@@ -64,7 +76,9 @@ impl Platform {
     }
 
     fn deviate(&self, nodes: Range<usize>, deviation: Deviation) -> Instant {
-        nodes.for_each(|node| self.fleet.deviate(node, deviation));
+        for node in nodes {
+            self.fleet.deviate(node, deviation);
+        }
         Instant::now()
     }
 
@@ -76,19 +90,17 @@ impl Platform {
                 let is_together = notice.label("together") == "true";
                 assert_eq!(notice.annotation("description").contains("exporter's own network"), is_together);
                 assert_eq!(notice.label("redis_environment"), "production");
-                let page = (
-                    notice.route.clone(),
-                    notice.label("alertname").to_owned(),
+
+                let page = pages.entry(notice.notification).or_insert(Page {
+                    webhook: notice.route.clone(),
+                    alert: notice.label("alertname").to_owned(),
                     is_together,
-                    BTreeSet::new(),
-                );
-                pages
-                    .entry(notice.notification)
-                    .or_insert(page)
-                    .3
-                    .insert(notice.label("redis_cluster").to_owned());
+                    clusters: BTreeSet::new(),
+                });
+                page.clusters.insert(notice.label("redis_cluster").to_owned());
             }
         }
+
         let mut pages = Vec::from_iter(pages.into_values());
         pages.sort();
         pages
@@ -98,6 +110,7 @@ impl Platform {
     fn expect_pages(&self, what: &str, since: Instant, mut wanted: Vec<Page>) {
         wait_until(what, since, || self.list_pages(since).len() >= wanted.len());
         eprintln!("{} clusters, {what}: {} pages after {:.0?}", self.clusters, wanted.len(), since.elapsed());
+
         sleep(Duration::from_secs(if is_full() { 70 } else { 20 }));
         wanted.sort();
         assert_eq!(self.list_pages(since), wanted, "{what}");
@@ -128,11 +141,13 @@ fn add_documented_route(config: &mut Value, webhook: &str) {
     let mut blocks = include_str!("../../../docs/reference/notifications.md").split("```yaml\n");
     let block = blocks.find(|block| block.starts_with("route:")).unwrap().split("```").next().unwrap();
     let documented: Value = serde_saphyr::from_str(&block.replace("pager.example", webhook)).unwrap();
+
     let route = &documented["route"]["routes"][0];
     let mut routes = config["route"]["routes"].as_array_mut().unwrap().iter_mut();
     let shipped = routes.find(|shipped| shipped["matchers"] == route["matchers"]).unwrap();
     assert_eq!(shipped["routes"][0], route["routes"][2], "the document has the shipped route `together`");
     shipped.clone_from(route);
+
     config["receivers"]
         .as_array_mut()
         .unwrap()
@@ -140,7 +155,13 @@ fn add_documented_route(config: &mut Value, webhook: &str) {
 }
 
 fn page_alone(cluster: usize, alert: &str) -> Page {
-    (OWNERS[cluster % 3].1.to_owned(), alert.to_owned(), false, BTreeSet::from([name(cluster)]))
+    let (_, webhook) = OWNERS[cluster % 3];
+    Page {
+        webhook: webhook.to_owned(),
+        alert: alert.to_owned(),
+        is_together: false,
+        clusters: BTreeSet::from([name(cluster)]),
+    }
 }
 
 #[test]
@@ -155,7 +176,7 @@ fn dead_shard_pages_its_owner_and_lost_network_pages_each_owner_once() {
     let since = platform.deviate(0..nodes, Deviation::Silent);
     let of_owners = OWNERS.iter().enumerate().map(|(first, (_, webhook))| {
         let clusters = (first..platform.clusters).step_by(3).map(name).collect();
-        ((*webhook).to_owned(), UNREACHABLE.to_owned(), true, clusters)
+        Page { webhook: (*webhook).to_owned(), alert: UNREACHABLE.to_owned(), is_together: true, clusters }
     });
     platform.expect_pages("the exporter is cut off", since, of_owners.collect());
     if !is_full() {
@@ -164,6 +185,7 @@ fn dead_shard_pages_its_owner_and_lost_network_pages_each_owner_once() {
 
     let since = platform.deviate(PRIMARIES..nodes, Deviation::None);
     platform.expect_pages("all clusters but one return", since, vec![page_alone(0, UNREACHABLE)]);
+
     wait_until("the other alerts end", since, || {
         !(1..platform.clusters).any(|it| platform.has_alert(it, UNREACHABLE))
     });
@@ -175,14 +197,13 @@ fn dead_shard_pages_its_owner_and_lost_network_pages_each_owner_once() {
 fn nobody_is_paged_while_a_second_exporter_reaches_the_clusters() {
     let Some(platform) = Platform::start(6) else { return };
     let since = Instant::now();
+
     platform.watch(1, |cluster| platform.seed(cluster));
     platform.watch(0, |cluster| format!("127.0.0.{}:1", cluster + 1));
-    // Its hold is a minute longer than that of the page.
+    // The hold of this alert is a minute longer than that of the page, so the page would have arrived before it fires.
     wait_until("the exporters disagree", since, || platform.has_alert(0, "RedisClusterExportersDisagree"));
     let samples = platform.chain.exporter(0).scrape();
-    assert_eq!(
-        samples.all("rediscluster_unreachable_together", &[]).filter(|(_, value)| *value > 0.0).count(),
-        6
-    );
+    let together = samples.all("rediscluster_unreachable_together", &[]).filter(|(_, value)| *value > 0.0);
+    assert_eq!(together.count(), 6);
     assert_eq!(platform.list_pages(since), []);
 }

@@ -74,14 +74,16 @@ impl AlertingChain {
         Self::start_with_scrapes(clusters, full, None)
     }
 
-    /// The same with the jobs that `export` writes for a choice of `--scrape`.
+    /// Like [`Self::start`], with the jobs that `export` writes for a choice of `--scrape`.
     pub(crate) fn start_with_scrapes(clusters: &Clusters<'_>, full: bool, choice: Option<&str>) -> Self {
         let dir = TempDir::with_prefix("rce-paging-").expect("temporary directory");
         let receiver = Receiver::start();
         let yaml = exporter_config(clusters);
+
         let every = ["--poll.interval", "5s", "--poll.timeout", "2s"];
         let exporters = [0, 1].map(|_| Exporter::with_file_and(&yaml, &every));
         let [prometheus, alertmanager] = [0, 1].map(|_| format!("127.0.0.1:{}", free_port()));
+
         let to = |path: &str| format!("http://{}/{path}", receiver.address);
         let routes = shipped_file_with(
             "alerts/alertmanager.example.yml",
@@ -99,6 +101,7 @@ impl AlertingChain {
                 ("group_interval: 1m", format!("group_interval: {}s", if full { 60 } else { 15 })),
             ],
         );
+
         let targets = exporters.each_ref().map(|one| format!("\"{}\"", one.address)).join(", ");
         let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
         let mut scraping = shipped_file_with(
@@ -109,13 +112,16 @@ impl AlertingChain {
                 ("../../alerts", rules.display().to_string()),
             ],
         );
+
         if let Some(choice) = choice {
             let jobs = export_jobs(choice, &exporters.each_ref().map(|one| &*one.address));
             scraping.truncate(scraping.find("scrape_configs:").expect("the last section"));
             scraping += &format!("scrape_configs: {}\n", Value::from(jobs));
         }
+
         fs::write(dir.path().join("alertmanager.yml"), routes).expect("configuration");
         fs::write(dir.path().join("prometheus.yml"), scraping).expect("configuration");
+
         let start = |program: String, words: &[&str]| {
             let log = fs::File::create(dir.path().join(format!("{}.log", words[0].len()))).expect("log");
             let mut command = Command::new(program);
@@ -141,9 +147,11 @@ impl AlertingChain {
                 ],
             ),
         ];
+
         let clusters = clusters.iter().map(|(name, seed)| ((*name).to_owned(), (*seed).to_owned())).collect();
         let clusters = Mutex::new(clusters);
         let this = Self { receiver, exporters, clusters, prometheus, alertmanager, children, dir };
+
         await_that("Alertmanager is ready", || get(&this.alertmanager, "/-/ready").is_some());
         await_that("Prometheus is ready", || get(&this.prometheus, "/-/ready").is_some());
         await_that("Prometheus has scraped both exporters", || {
@@ -151,6 +159,7 @@ impl AlertingChain {
                 this.json(&this.prometheus, "/api/v1/query?query=count(rediscluster_exporter_build_info)");
             found["data"]["result"][0]["value"][1] == "2"
         });
+
         this
     }
 
@@ -158,10 +167,15 @@ impl AlertingChain {
     pub(crate) fn watch(&self, name: &str, seed: Option<&str>) {
         let mut clusters = self.clusters.lock().expect("no panic while it is held");
         clusters.retain(|(other, _)| other != name);
-        clusters.extend(seed.map(|seed| (name.to_owned(), seed.to_owned())));
+        if let Some(seed) = seed {
+            clusters.push((name.to_owned(), seed.to_owned()));
+        }
+
         let pairs: Vec<_> = clusters.iter().map(|(name, seed)| (&**name, &**seed)).collect();
         let yaml = exporter_config(&pairs);
-        self.exporters.iter().for_each(|exporter| exporter.reload(&yaml));
+        for exporter in &self.exporters {
+            exporter.reload(&yaml);
+        }
     }
 
     /// One of the two exporters.
@@ -173,8 +187,10 @@ impl AlertingChain {
     pub(crate) fn change_routes(&self, change: impl FnOnce(&mut Value)) {
         let file = self.dir.path().join("alertmanager.yml");
         let mut config = serde_saphyr::from_str(&fs::read_to_string(&file).expect("a file")).expect("YAML");
+
         change(&mut config);
         fs::write(file, config.to_string()).expect("configuration");
+
         crate::common::tools::run(
             "curl",
             &["-sSf", "-X", "POST", &format!("http://{}/-/reload", self.alertmanager)],
@@ -183,7 +199,9 @@ impl AlertingChain {
 
     /// Sends a signal to the first `count` exporters.
     pub(crate) fn signal_exporters(&self, count: usize, signal: &str) {
-        self.exporters.iter().take(count).for_each(|exporter| exporter.signal(signal));
+        for exporter in self.exporters.iter().take(count) {
+            exporter.signal(signal);
+        }
     }
 
     /// Names of a cluster's firing alerts, from Prometheus.
@@ -222,7 +240,9 @@ impl AlertingChain {
 
 impl Drop for AlertingChain {
     fn drop(&mut self) {
-        self.children.iter_mut().for_each(end);
+        for child in &mut self.children {
+            end(child);
+        }
     }
 }
 

@@ -30,7 +30,10 @@ fn set_on_all(cluster: &Cluster, name: &str, value: &str) {
 /// Clusters of three primaries without replicas.
 pub(crate) fn without_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, full: bool) {
     let _load = LoadGenerator::start(cluster.nodes());
-    let (first, second, third) = (cluster.primary(0), cluster.primary(1), cluster.primary(2));
+    let first = cluster.primary(0);
+    let second = cluster.primary(1);
+    let third = cluster.primary(2);
+
     watched.play(&Fault {
         what: "primary killed, no replica",
         pages: &["slots_uncovered"],
@@ -38,9 +41,11 @@ pub(crate) fn without_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, f
         is_visible: &|| flags(cluster, first, third),
         end: &|| cluster.start(third),
     });
+
     if !full {
         return;
     }
+
     watched.play(&Fault {
         what: "two of three primaries killed",
         pages: &["quorum_lost"],
@@ -61,20 +66,31 @@ pub(crate) fn all_nodes_killed(cluster: &Cluster, watched: WatchedCluster<'_>) {
     watched.play(&Fault {
         what: "all nodes killed",
         pages: &["cluster_unreachable"],
-        begin: &|| cluster.nodes().iter().for_each(|node| cluster.kill(node)),
+        begin: &|| {
+            for node in cluster.nodes() {
+                cluster.kill(node);
+            }
+        },
         is_visible: &|| true,
-        end: &|| cluster.nodes().iter().for_each(|node| cluster.start(node)),
+        end: &|| {
+            for node in cluster.nodes() {
+                cluster.start(node);
+            }
+        },
     });
 }
 
 /// Faults of the exporters. Their chain watches no other cluster.
 pub(crate) fn exporter_faults(cluster: &Cluster, watched: WatchedCluster<'_>) {
-    let (first, third) = (cluster.primary(0), cluster.primary(2));
+    let first = cluster.primary(0);
+    let third = cluster.primary(2);
+
     watched.play_without_pages("an exporter of the pair hangs for a minute", &|| {
         watched.chain.signal_exporters(1, "STOP");
         sleep(Duration::from_secs(60));
         watched.chain.signal_exporters(1, "CONT");
     });
+
     watched.play(&Fault {
         what: "primary killed, no replica; both exporters hang for 40 s while it pages",
         pages: &["slots_uncovered"],
@@ -92,6 +108,7 @@ pub(crate) fn exporter_faults(cluster: &Cluster, watched: WatchedCluster<'_>) {
             cluster.start(third);
         },
     });
+
     watched.play(&Fault {
         what: "one cluster configured under two names",
         pages: &["clusters_merged"],
@@ -104,7 +121,9 @@ pub(crate) fn exporter_faults(cluster: &Cluster, watched: WatchedCluster<'_>) {
 /// Faults of the cluster bus, which a relay can cut.
 pub(crate) fn network_partition(cluster: &Cluster, watched: WatchedCluster<'_>, full: bool) {
     let bus = BusRelays::start(cluster);
-    let (cut, candidate) = (cluster.primary(0), cluster.replica(0));
+    let cut = cluster.primary(0);
+    let candidate = cluster.replica(0);
+
     watched.play(&Fault {
         what: "split brain: a primary isolated on the bus, its replica promoted",
         pages: &["split_brain"],
@@ -119,6 +138,7 @@ pub(crate) fn network_partition(cluster: &Cluster, watched: WatchedCluster<'_>, 
             bus.reconnect();
         },
     });
+
     if full {
         stalled_failover(cluster, watched);
     }
@@ -127,16 +147,21 @@ pub(crate) fn network_partition(cluster: &Cluster, watched: WatchedCluster<'_>, 
 /// A cluster with one replica for each primary: killed nodes and planned operations.
 pub(crate) fn with_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, full: bool) {
     let _load = LoadGenerator::start(cluster.nodes());
-    let (primary, candidate, replica) = (cluster.primary(0), cluster.replica(0), cluster.replica(1));
+    let primary = cluster.primary(0);
+    let candidate = cluster.replica(0);
+    let replica = cluster.replica(1);
+
     watched.play_without_pages("CLUSTER FAILOVER", &|| {
         assert_eq!(cluster.cli(candidate, &["CLUSTER", "FAILOVER"]), "OK");
         await_that("it is promoted", || {
             reply_contains(cluster, candidate, &["INFO", "replication"], "role:master")
         });
     });
+
     if !full {
         return;
     }
+
     watched.play_without_pages("rolling restart", &|| {
         for node in cluster.nodes() {
             cluster.kill(node);
@@ -149,6 +174,7 @@ pub(crate) fn with_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, full
             sleep(Duration::from_secs(1));
         }
     });
+
     watched.play(&Fault {
         what: "replica killed",
         pages: &["node_failed"],
@@ -156,6 +182,7 @@ pub(crate) fn with_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, full
         is_visible: &|| flags(cluster, primary, replica),
         end: &|| cluster.start(replica),
     });
+
     let owner = owner_of_slot_0(cluster);
     let voter = cluster.primary(2);
     watched.play(&Fault {
@@ -169,7 +196,8 @@ pub(crate) fn with_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, full
 
 /// A failover that is required but disabled.
 fn stalled_failover(cluster: &Cluster, watched: WatchedCluster<'_>) {
-    let (owner, voter) = (owner_of_slot_0(cluster), cluster.primary(2));
+    let owner = owner_of_slot_0(cluster);
+    let voter = cluster.primary(2);
     watched.play(&Fault {
         what: "primary killed, failover disabled",
         pages: &["slots_uncovered", "failover_stalled"],
@@ -196,6 +224,7 @@ fn owner_of_slot_0(cluster: &Cluster) -> String {
 /// Refused writes, a broken replication link, and full memory.
 pub(crate) fn refused_writes_and_full_memory(cluster: &Cluster, watched: WatchedCluster<'_>, full: bool) {
     let load = LoadGenerator::start(cluster.nodes());
+
     watched.play(&Fault {
         what: "writes refused, too few replicas",
         pages: &["commands_refused"],
@@ -203,10 +232,13 @@ pub(crate) fn refused_writes_and_full_memory(cluster: &Cluster, watched: Watched
         is_visible: &|| reply_contains(cluster, cluster.primary(0), &["INFO", "errorstats"], "NOREPLICAS"),
         end: &|| set_on_all(cluster, "min-replicas-to-write", "0"),
     });
+
     if !full {
         return;
     }
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     watched.play(&Fault {
         what: "replication link down",
         pages: &["replica_link_down"],
@@ -218,6 +250,7 @@ pub(crate) fn refused_writes_and_full_memory(cluster: &Cluster, watched: Watched
         // SYNC stays refused: a replica whose PSYNC has just failed would fall back to it, which is another fault.
         end: &|| assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK"),
     });
+
     drop(load);
     watched.play(&Fault {
         what: "memory above 80 % with noeviction",
@@ -235,19 +268,25 @@ pub(crate) fn refused_writes_and_full_memory(cluster: &Cluster, watched: Watched
 /// Resharding and other planned operations, an open slot, and a failing dump.
 pub(crate) fn planned_operations(cluster: &mut Cluster, watched: WatchedCluster<'_>) {
     let load = LoadGenerator::start(cluster.nodes());
-    let (first, second) = (cluster.primary(0).to_owned(), cluster.primary(1).to_owned());
+    let first = cluster.primary(0).to_owned();
+    let second = cluster.primary(1).to_owned();
+
     let manage = |words: &[&str]| {
         let cli = std::env::var("RCE_CLI").unwrap_or_else(|_| "redis-cli".into());
         let mut command = std::process::Command::new("timeout");
         let output = command.arg("120").arg(cli).arg("--cluster").args(words).output().expect("redis-cli");
         assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stdout));
     };
+
     watched.play_without_pages("reshard of 500 slots", &|| {
-        let (from, to) = (id(cluster, &first), id(cluster, &second));
+        let from = id(cluster, &first);
+        let to = id(cluster, &second);
         let words = ["--cluster-from", &from, "--cluster-to", &to, "--cluster-slots", "500"];
         manage(&[&["reshard", &first], &words[..], &["--cluster-yes"]].concat());
     });
+
     watched.play_without_pages("rebalance", &|| manage(&["rebalance", &first]));
+
     let new = cluster.add();
     watched.play_without_pages("node added and removed", &|| {
         cluster.meet(&new);
@@ -258,6 +297,7 @@ pub(crate) fn planned_operations(cluster: &mut Cluster, watched: WatchedCluster<
         sleep(Duration::from_secs(10));
         manage(&["del-node", &first, &id(cluster, &new)]);
     });
+
     drop(load);
     let cluster = &*cluster;
     watched.play(&Fault {
@@ -270,6 +310,7 @@ pub(crate) fn planned_operations(cluster: &mut Cluster, watched: WatchedCluster<
         is_visible: &|| reply_contains(cluster, &first, &["CLUSTER", "NODES"], "[600->-"),
         end: &|| assert_eq!(cluster.cli(&first, &["CLUSTER", "SETSLOT", "600", "STABLE"]), "OK"),
     });
+
     watched.play(&Fault {
         what: "RDB dump fails",
         pages: &["persistence_failing"],

@@ -52,6 +52,7 @@ impl WatchedCluster<'_> {
         (fault.begin)();
         self.wait_until(fault.what, "the cluster shows the fault", || (fault.is_visible)());
         let shown = Instant::now();
+
         self.wait_until(fault.what, "all pages", || {
             let pages = self.firing_notices(began);
             self.assert_expected(fault, &pages);
@@ -63,22 +64,27 @@ impl WatchedCluster<'_> {
                     || (is_consequence && inhibited.contains(&alert_name(check(code))))
             })
         });
+
         // A wrong page would have arrived by then.
         sleep(SETTLE_TIME.saturating_sub(shown.elapsed()));
         self.assert_expected(fault, &self.firing_notices(began));
         let kept_back = self.chain.inhibited(self.name);
         self.assert_readable(&self.firing_notices(began));
+
         if !self.awaits_end {
             return self.add_result_rows(fault, shown, Instant::now(), began, &kept_back);
         }
+
         (fault.end)();
         let healed = Instant::now();
         self.wait_until(fault.what, "nothing fires", || self.chain.firing(self.name).is_empty());
         self.wait_until(fault.what, "every alert is resolved", || {
             let notices = self.chain.receiver.notices_about(self.name, began);
-            notices.iter().filter(|notice| notice.firing).count()
-                == notices.iter().filter(|notice| !notice.firing).count()
+            let fired = notices.iter().filter(|notice| notice.firing).count();
+            let resolved = notices.iter().filter(|notice| !notice.firing).count();
+            fired == resolved
         });
+
         self.assert_expected(fault, &self.firing_notices(began));
         self.add_result_rows(fault, shown, healed, began, &kept_back);
     }
@@ -88,6 +94,7 @@ impl WatchedCluster<'_> {
         let began = Instant::now();
         operate();
         sleep(SETTLE_TIME);
+
         let mut pages = self.firing_notices(began);
         pages.retain(|page| page.route != "/p3");
         assert!(pages.is_empty(), "{what}: {pages:#?}");
@@ -118,10 +125,12 @@ impl WatchedCluster<'_> {
             // A poll can show the failover before the split brain that would cover it.
             let is_early = code == "failover_happened" && fault.pages.contains(&"split_brain");
             assert!(is_early || fault.pages.contains(&code), "{}: unexpected alert {page:#?}", fault.what);
+
             let check = check(code);
             assert_eq!(page.label("alertname"), alert_name(check), "{page:#?}");
             assert_eq!(page.label("priority"), check.severity.as_str(), "{page:#?}");
             assert_eq!(page.route, format!("/{}", check.severity.as_str().to_lowercase()), "{page:#?}");
+
             let first = notifications.entry(code.to_owned()).or_insert(page.notification);
             assert_eq!(*first, page.notification, "{}: notified twice: {page:#?}", fault.what);
         }
@@ -134,14 +143,13 @@ impl WatchedCluster<'_> {
             text.starts_with(&format!("{}: ", self.name)) && text.contains(" First: ")
         };
         let is_split = pages.iter().any(|page| page.label("check") == "split_brain");
+
         for page in pages {
             // A split brain that shows a poll after its failover withdraws the steps of that for up to a minute.
             let may_be_withdrawn = is_split && page.label("check") == "failover_happened";
-            assert!(
-                may_be_withdrawn
-                    || pages.iter().any(|other| other.notification == page.notification && has_steps(other)),
-                "{page:#?}"
-            );
+            let is_readable =
+                pages.iter().any(|other| other.notification == page.notification && has_steps(other));
+            assert!(may_be_withdrawn || is_readable, "{page:#?}");
             self.assert_complete(page);
         }
     }
@@ -150,11 +158,13 @@ impl WatchedCluster<'_> {
     fn assert_complete(self, page: &Notice) {
         let check = check(page.label("check"));
         assert_eq!(page.annotation("summary"), check.summary);
+
         let text = page.annotation("description");
         assert!(text.starts_with(self.name), "{text}");
         for unwanted in ["<error", "<no value>", "%!", "{{", "NaN", "Inf"] {
             assert!(!text.contains(unwanted), "{unwanted}: {text}");
         }
+
         for (annotation, wanted) in [("runbook_url", check.code), ("status_url", self.name)] {
             let link = page.annotation(annotation);
             let (address, path) = link.trim_start_matches("http://").split_once('/').expect("a link");
@@ -178,6 +188,7 @@ impl WatchedCluster<'_> {
         let mut what = fault.what;
         let short = |name: &String| name.trim_start_matches("RedisCluster").to_owned();
         let mut inhibited = kept_back.iter().map(short).collect::<Vec<_>>().join(", ");
+
         for code in fault.pages {
             let check = check(code);
             let of = |firing: bool| {
@@ -190,6 +201,7 @@ impl WatchedCluster<'_> {
                     format!("{:.0}", at.saturating_duration_since(since).as_secs_f64())
                 })
             };
+
             self.add_row(&format!(
                 "| {what} | {} {} | {} | {} | {} | {inhibited} |",
                 check.severity.as_str(),
@@ -198,8 +210,10 @@ impl WatchedCluster<'_> {
                 after(of(true).into_iter().min(), shown),
                 after(of(false).into_iter().max(), healed),
             ));
-            (what, inhibited) = ("", String::new());
+            what = "";
+            inhibited.clear();
         }
+
         if let Some(page) =
             notices.iter().find(|notice| notice.firing && notice.label("priority") == Severity::P1.as_str())
         {

@@ -21,7 +21,7 @@ use self::incident::WatchedCluster;
 use crate::common::real_servers::{Cluster, available, server};
 use crate::results_page::Table;
 
-/// Name, number of primaries, and replicas of each. Those after the first [`SHORT`] need `CAMPAIGN=full`.
+/// Name, number of primaries, and replicas of each cluster. Those after the first [`SHORT_RUN`] need `CAMPAIGN=full`.
 const CLUSTERS: [(&str, usize, usize); 7] = [
     ("bare", 3, 0),
     ("split", 3, 1),
@@ -38,26 +38,32 @@ fn expected_alerts_arrive_once_and_are_resolved() {
     if !available(&server()) || !available(&prometheus_program()) || !available(&alertmanager_program()) {
         return;
     }
+
     let full = std::env::var("CAMPAIGN").is_ok_and(|how| how == "full");
     let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_default();
-    let mut clusters: Vec<_> = CLUSTERS
-        .into_iter()
-        .take(if full { CLUSTERS.len() } else { SHORT_RUN })
-        .filter(|(name, ..)| name.contains(&only))
-        .map(|(name, primaries, replicas)| {
-            // With saved data: a restart that loses it pages.
+    let count = if full { CLUSTERS.len() } else { SHORT_RUN };
+    let mut clusters = Vec::new();
+    for (name, primaries, replicas) in CLUSTERS.into_iter().take(count) {
+        if name.contains(&only) {
+            // The nodes save their data, because a restart that loses it would page.
             let shape = Cluster::of(primaries, replicas).conf("appendonly yes").node_timeout_ms(2000);
-            (name, shape.boot())
-        })
-        .collect();
+            clusters.push((name, shape.boot()));
+        }
+    }
     assert!(!clusters.is_empty(), "CAMPAIGN_ONLY={only} selects no cluster");
+
     // One cluster has a chain of its own, because its faults are those of the exporters.
     let chain_of = |own: bool| {
         let seeds = clusters.iter().filter(|(name, _)| (*name == "exporters") == own);
         let seeds: Vec<_> = seeds.map(|(name, cluster)| (*name, cluster.primary(0))).collect();
-        (!seeds.is_empty()).then(|| AlertingChain::start(&seeds, full))
+        if seeds.is_empty() {
+            return None;
+        }
+        Some(AlertingChain::start(&seeds, full))
     };
-    let [chain, own] = [false, true].map(chain_of);
+    let chain = chain_of(false);
+    let own = chain_of(true);
+
     let parts: Vec<_> = clusters.iter().map(|_| Mutex::default()).collect();
     scope(|scope| {
         for ((name, cluster), rows) in clusters.iter_mut().zip(&parts) {
@@ -79,12 +85,14 @@ fn expected_alerts_arrive_once_and_are_resolved() {
             });
         }
     });
+
     let rows: String =
         parts.into_iter().flat_map(|rows| rows.into_inner().expect("no thread panicked")).collect();
     eprintln!(
         "{}\n| fault | page | hold | paged | resolved | inhibited |\n{rows}",
         AlertingChain::versions()
     );
+
     if full && only.is_empty() {
         Table::Notifications.update(&rows.lines().filter_map(summary_row).collect::<String>());
     }

@@ -82,7 +82,8 @@ impl Log {
             let firing = alert["status"] == "firing";
             let before = self.is_firing.insert(fingerprint, firing).unwrap_or(false);
             if before != firing {
-                let (at, route) = (Instant::now(), path.to_owned());
+                let at = Instant::now();
+                let route = path.to_owned();
                 let notification = self.notifications;
                 self.notices.push(Notice { at, notification, route, firing, alert: alert.clone() });
             }

@@ -19,9 +19,11 @@ fn split_brain_is_paged_with_each_choice_of_scrapes() {
     if !available(&server()) || !available(&prometheus_program()) || !available(&alertmanager_program()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
     let bus = BusRelays::start(&cluster);
-    let (cut, candidate) = (cluster.primary(0), cluster.replica(0));
+    let cut = cluster.primary(0);
+    let candidate = cluster.replica(0);
     let chains = scope(|scope| {
         let start = |choice| {
             scope.spawn(move || AlertingChain::start_with_scrapes(&[(NAME, cut)], false, Some(choice)))
@@ -36,6 +38,7 @@ fn split_brain_is_paged_with_each_choice_of_scrapes() {
         cluster.cli(candidate, &["INFO", "replication"]).contains("role:master")
     });
     let shown = Instant::now();
+
     for (chain, choice) in chains.iter().zip(CHOICES) {
         let page = await_page(chain, began);
         assert!(page.route == "/p1" && page.annotation("description").contains(" First: "), "{page:#?}");

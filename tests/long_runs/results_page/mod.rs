@@ -19,7 +19,8 @@ impl Table {
     pub(crate) fn update(self, rows: &str) {
         if std::env::var("UPDATE").is_ok_and(|update| update == "1") {
             let path = PAGE.lock().unwrap();
-            fs::write(*path, self.replace_rows(&fs::read_to_string(*path).unwrap(), rows)).unwrap();
+            let page = fs::read_to_string(*path).unwrap();
+            fs::write(*path, self.replace_rows(&page, rows)).unwrap();
         }
     }
 
@@ -27,15 +28,18 @@ impl Table {
     fn replace_rows(self, page: &str, rows: &str) -> String {
         let mut lines: Vec<&str> = page.lines().collect();
         let heading = lines.iter().position(|line| *line == format!("## {self:?}")).expect("the heading");
+
         let start =
             heading + 1 + lines[heading..].iter().position(|line| line.starts_with("|-")).expect("a table");
         let end = start + lines[start..].iter().take_while(|line| line.starts_with('|')).count();
+
         let mut new: Vec<&str> = rows.lines().collect();
         if matches!(self, Self::Detection) {
             let server = rows.split('|').nth(1);
             new.extend(lines[start..end].iter().filter(|row| row.split('|').nth(1) != server));
             new.sort_unstable();
         }
+
         lines.splice(start..end, new);
         lines.join("\n") + "\n"
     }
@@ -54,5 +58,6 @@ fn page_has_every_table() {
     for table in [Table::Detection, Table::Notifications, Table::Chaos] {
         page = table.replace_rows(&page, "| new |");
     }
+
     assert_eq!(page.matches("| new |").count(), 3);
 }

@@ -59,12 +59,17 @@ pub(crate) const PLAYS: [(&str, Play); 9] = [
 
 /// Creates the exporter's user on every node with the minimal ACL, and stores it in their configuration files.
 pub(crate) fn create_user(cluster: &Cluster, password: &str) {
-    let taken = |(_, since): &&(&str, &[&str])| {
+    let mut accepted = None;
+    for (_, since) in ACL_SERVERS.iter().rev() {
         let line = acl_line(since).replace(">PASSWORD", &format!(">{password}"));
-        cluster.cli(cluster.primary(0), &Vec::from_iter(line.split_whitespace())) == "OK"
-    };
-    let (_, since) = ACL_SERVERS.iter().rfind(taken).expect("an ACL line that the server accepts");
-    let line = acl_line(since).replace(">PASSWORD", &format!(">{password}"));
+        let reply = cluster.cli(cluster.primary(0), &Vec::from_iter(line.split_whitespace()));
+        if reply == "OK" {
+            accepted = Some(line);
+            break;
+        }
+    }
+    let line = accepted.expect("an ACL line that the server accepts");
+
     cluster.all(&Vec::from_iter(line.split_whitespace()));
     cluster.all(&["CONFIG", "REWRITE"]);
 }
@@ -72,17 +77,21 @@ pub(crate) fn create_user(cluster: &Cluster, password: &str) {
 impl Troubles<'_> {
     /// Plays the faults one after the other until `over` is set; every round affects other nodes.
     pub(crate) fn play(&self, over: &Over) -> Vec<Fault> {
-        let (begun, mut faults) = (now(), Vec::new());
+        let begun = now();
+        let mut faults = Vec::new();
         for (round, (what, play)) in PLAYS.iter().cycle().enumerate() {
             if over.is() {
                 break;
             }
+
             let from = now();
             let nodes = play(self, round / PLAYS.len());
-            if !within(PATIENCE, || self.truth.is_healthy()) {
+            let has_recovered = within(PATIENCE, || self.truth.is_healthy());
+            if !has_recovered {
                 eprintln!("not healthy after {what}: {:?}", last_problem());
             }
             let to = now();
+
             let progress = format!("{:>6.0} s: {what}: {:.1} s\n", to - begun, to - from);
             std::io::stderr().write_all(progress.as_bytes()).expect("stderr");
             faults.push(Fault { what, nodes, from, to });
@@ -111,9 +120,11 @@ impl Troubles<'_> {
     fn password_rotated(&self, round: usize) -> Vec<String> {
         let old = std::fs::read_to_string(self.password).expect("the password");
         let new = format!("secret-{round}");
+
         self.cluster.all(&["ACL", "SETUSER", "monitor", &format!(">{new}")]);
         let fresh = self.password.with_extension("fresh");
         std::fs::write(&fresh, &new).and_then(|()| std::fs::rename(&fresh, self.password)).expect("replaced");
+
         self.cluster.all(&["ACL", "SETUSER", "monitor", &format!("<{old}")]);
         // A node that restarts later reads the password from its configuration.
         self.cluster.all(&["CONFIG", "REWRITE"]);
@@ -147,15 +158,19 @@ impl Troubles<'_> {
     }
 
     fn slot_opened(&self, round: usize) -> Vec<String> {
-        let (source, target) = (self.pick("master", round), self.pick("master", round + 1));
+        let source = self.pick("master", round);
+        let target = self.pick("master", round + 1);
         let slot = source.slots[0].to_string();
+
         let set = |node: &Node, words: &[&str]| {
             let reply = self.cluster.cli(&node.address, &[&["CLUSTER", "SETSLOT", &slot], words].concat());
             assert_eq!(reply, "OK", "{}", node.address);
         };
+
         set(&target, &["IMPORTING", &source.id]);
         set(&source, &["MIGRATING", &target.id]);
         sleep(self.hold);
+
         set(&source, &["STABLE"]);
         set(&target, &["STABLE"]);
         Vec::new()
@@ -167,12 +182,14 @@ impl Troubles<'_> {
             self.all_of("slave").into_iter().filter(|node| node.address != *first).collect();
         let leaving = &replicas[(round * STRIDE) % replicas.len()];
         let primary = leaving.primary.as_deref().expect("a replica has a primary");
+
         for other in self.cluster.nodes().iter().filter(|node| **node != leaving.address) {
             assert_eq!(self.cluster.cli(other, &["CLUSTER", "FORGET", &leaving.id]), "OK", "{other}");
         }
         assert_eq!(self.cluster.cli(&leaving.address, &["CLUSTER", "RESET", "HARD"]), "OK");
         assert_ne!(id(self.cluster, &leaving.address), leaving.id);
         sleep(self.hold);
+
         self.cluster.meet(&leaving.address);
         let follows = within(PATIENCE, || {
             self.cluster.cli(&leaving.address, &["CLUSTER", "REPLICATE", primary]) == "OK"

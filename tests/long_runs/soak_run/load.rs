@@ -95,6 +95,7 @@ pub(crate) fn ask(address: &str, requests: &'static [Request], rate: u32, over: 
         if due.elapsed() > TOO_LATE {
             due = Instant::now();
         }
+
         let headers = request.headers.concat();
         let begun = Instant::now();
         let answer = if request.fresh {
@@ -103,11 +104,12 @@ pub(crate) fn ask(address: &str, requests: &'static [Request], rate: u32, over: 
             client.get(request.path, &headers)
         };
         let took = begun.elapsed();
+
         let tally = tallies.entry(request.name).or_default();
-        match answer
+        let checked = answer
             .map_err(|error| error.to_string())
-            .and_then(|answer| request.check(answer, number / requests.len()))
-        {
+            .and_then(|answer| request.check(answer, number / requests.len()));
+        match checked {
             Ok(bytes) => {
                 tally.took.push(took.as_micros() as u32);
                 tally.bytes += bytes as u64;
@@ -115,6 +117,7 @@ pub(crate) fn ask(address: &str, requests: &'static [Request], rate: u32, over: 
             Err(why) => tally.failures.push(format!("{:.3}: {why}", super::now())),
         }
     }
+
     tallies
 }
 
@@ -126,6 +129,7 @@ impl Request {
         if code != 200 {
             return Err(format!("{code}: {}", String::from_utf8_lossy(&body)));
         }
+
         let text = if body.starts_with(&[0x1f, 0x8b]) {
             if !turn.is_multiple_of(UNPACKED) {
                 return Ok(bytes);
@@ -136,6 +140,7 @@ impl Request {
         } else {
             body
         };
+
         if text.trim_ascii_end().ends_with(self.end.trim_ascii_end().as_bytes()) {
             Ok(bytes)
         } else {

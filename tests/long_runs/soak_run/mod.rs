@@ -54,28 +54,23 @@ impl Settings {
         match std::env::var("SOAK_MINUTES") {
             Ok(text) => {
                 let minutes: f64 = text.parse().expect("SOAK_MINUTES is a number");
-                let lasts = Duration::from_secs_f64(minutes * 60.0);
-                let (sampled, hold, calm) = (seconds(10), seconds(8), seconds(5));
                 Self {
                     minutes: Some(minutes),
                     primaries: 15,
-                    duration: lasts,
-                    sample_interval: sampled,
-                    fault_duration: hold,
-                    pause: calm,
+                    duration: Duration::from_secs_f64(minutes * 60.0),
+                    sample_interval: seconds(10),
+                    fault_duration: seconds(8),
+                    pause: seconds(5),
                 }
             }
-            Err(_) => {
-                let (lasts, sampled, hold) = (seconds(24), seconds(1), seconds(2));
-                Self {
-                    minutes: None,
-                    primaries: 5,
-                    duration: lasts,
-                    sample_interval: sampled,
-                    fault_duration: hold,
-                    pause: seconds(1),
-                }
-            }
+            Err(_) => Self {
+                minutes: None,
+                primaries: 5,
+                duration: seconds(24),
+                sample_interval: seconds(1),
+                fault_duration: seconds(2),
+                pause: seconds(1),
+            },
         }
     }
 }
@@ -85,21 +80,25 @@ fn resource_usage_is_constant_and_only_faults_cause_missed_nodes() {
     if !available(&server()) {
         return;
     }
+
     let form = Settings::from_environment();
     let cluster = Cluster::of(form.primaries, 1).boot();
     create_user(&cluster, "secret");
     let dir = tempfile::TempDir::with_prefix("rce-soak-").expect("temporary directory");
     let password = dir.path().join("password");
     std::fs::write(&password, "secret").expect("the password");
+
     let yaml = format!(
         "clusters: [{{ name: soak, seeds: [\"redis://{}\"], username: monitor, password_file: {} }}]\n",
         cluster.primary(0),
         password.display()
     );
     let exporter = Exporter::with_file_and(&yaml, &["--poll.interval", "1s", "--poll.timeout", "700ms"]);
+
     let nodes = cluster.nodes().len();
     let answers = |samples: &Samples| samples.find("rediscluster_nodes_reachable", &[]) == Some(nodes as f64);
     exporter.until("all nodes reply", answers);
+
     // The key count needs another connection and task: wait until it is complete.
     exporter.settled(nodes + form.primaries);
     // The task that opens new connections starts with the first probe, and then stays.
@@ -129,9 +128,12 @@ fn resource_usage_is_constant_and_only_faults_cause_missed_nodes() {
 
 /// Runs everything at the same time, until the time is over and the last fault has ended.
 fn soak(form: &Settings, troubles: &Troubles<'_>, before: Sample) -> Seen {
-    let (address, pid) = (&*troubles.exporter.address, troubles.exporter.pid());
-    let (over, last) = (Over::default(), Over::default());
+    let address = &*troubles.exporter.address;
+    let pid = troubles.exporter.pid();
+    let over = Over::default();
+    let last = Over::default();
     let from = now();
+
     scope(|scope| {
         let _raised = Raise(&over);
         let polls = scope.spawn(|| watch::polls(address, troubles.cluster.nodes(), &over));
@@ -141,6 +143,7 @@ fn soak(form: &Settings, troubles: &Troubles<'_>, before: Sample) -> Seen {
         let scrapers: Vec<_> =
             (0..SCRAPERS).map(|_| scope.spawn(|| load::ask(address, &SCRAPES, PER_SCRAPER, &over))).collect();
         let visitor = scope.spawn(|| load::ask(address, &VISITS, PAGES, &over));
+
         scope.spawn(|| {
             let begun = Instant::now();
             while begun.elapsed() < form.duration && !over.is() {
@@ -148,9 +151,11 @@ fn soak(form: &Settings, troubles: &Troubles<'_>, before: Sample) -> Seen {
             }
             last.set();
         });
+
         let faults = troubles.play(&last);
         over.set();
         let to = now();
+
         let mut scrapes = Tallies::new();
         for scraper in scrapers {
             for (name, one) in scraper.join().expect("a scraper") {
@@ -160,6 +165,7 @@ fn soak(form: &Settings, troubles: &Troubles<'_>, before: Sample) -> Seen {
                 all.bytes += one.bytes;
             }
         }
+
         let (polls, looks_failed) = polls.join().expect("the thread that watches polls");
         Seen {
             full: form.minutes.is_some_and(|minutes| minutes >= LONG_RUN_MINUTES),

@@ -18,39 +18,57 @@ fn verdict(seen: &Seen) -> String {
         let is = if bar.holds { "met" } else { "**not met**" };
         line(&mut text, format_args!("| {} | {} | {is} |", bar.what, bar.found));
     }
+
     let unexplained = seen.misses().into_iter().filter(|miss| miss.because.is_none());
     let failures = seen.scrapes.values().chain(seen.visits.values()).flat_map(|tally| tally.failures.iter());
     let mut broken: Vec<_> =
         unexplained.map(|miss| format!("{:.3}: {} {}", miss.at, miss.node, miss.why)).collect();
     broken.extend(failures.chain(&seen.looks_failed).cloned());
+
     if !broken.is_empty() {
         line(&mut text, format_args!("\n```"));
-        broken.iter().take(40).for_each(|what| line(&mut text, format_args!("{what}")));
+        for what in broken.iter().take(40) {
+            line(&mut text, format_args!("{what}"));
+        }
         line(&mut text, format_args!("```"));
     }
+
     text
+}
+
+/// A row of the table of faults.
+#[derive(Default)]
+struct FaultRow {
+    times: usize,
+    /// The time until the recovery, summed over all times.
+    seconds: f64,
+    /// The number of missed nodes for each error.
+    missed: BTreeMap<String, usize>,
 }
 
 /// Number and duration of each fault, and what polls missed because of it.
 fn faults(seen: &Seen) -> String {
-    let mut rows: BTreeMap<&str, (usize, f64, BTreeMap<String, usize>)> = BTreeMap::new();
+    let mut rows: BTreeMap<&str, FaultRow> = BTreeMap::new();
     for fault in &seen.faults {
         let row = rows.entry(fault.what).or_default();
-        row.0 += 1;
-        row.1 += fault.to - fault.from;
+        row.times += 1;
+        row.seconds += fault.to - fault.from;
     }
+
     if !seen.stalls.is_empty() {
         let lasted = seen.stalls.iter().map(|(from, to)| to - from).sum();
-        rows.insert(STALLED, (seen.stalls.len(), lasted, BTreeMap::new()));
+        rows.insert(STALLED, FaultRow { times: seen.stalls.len(), seconds: lasted, missed: BTreeMap::new() });
     }
+
     for miss in seen.misses() {
         let row = rows.entry(miss.because.unwrap_or("unexplained")).or_default();
-        *row.2.entry(miss.why).or_default() += 1;
+        *row.missed.entry(miss.why).or_default() += 1;
     }
+
     let mut text = String::from(
         "\n| what happened | times | mean seconds until recovery | missed nodes because of it, by error |\n|---|--:|--:|---|\n",
     );
-    for (what, (times, seconds, missed)) in rows {
+    for (what, FaultRow { times, seconds, missed }) in rows {
         let missed: Vec<_> = missed.iter().map(|(why, count)| format!("{why} {count}")).collect();
         let missed = if missed.is_empty() { "none".to_owned() } else { missed.join(", ") };
         line(
@@ -69,6 +87,7 @@ fn process(seen: &Seen) -> String {
     let mut text = String::from(
         "\n| | before | first half: from … to | second half: from … to | afterwards |\n|---|--:|--:|--:|--:|\n",
     );
+
     let rows: [UsageRow; 8] = [
         ("resident memory, MB", 1, |s| s.usage.rss_mb),
         ("anonymous part, MB", 1, |s| s.usage.anonymous_mb),
@@ -82,10 +101,12 @@ fn process(seen: &Seen) -> String {
     for (what, digits, of) in rows {
         let range = |half: &[Sample]| {
             let least = half.iter().map(of).fold(f64::MAX, f64::min);
-            format!("{least:.digits$} … {:.digits$}", half.iter().map(of).fold(0.0, f64::max))
+            let most = half.iter().map(of).fold(0.0, f64::max);
+            format!("{least:.digits$} … {most:.digits$}")
         };
         let [before, after] = &seen.quiet;
-        let (first, second) = (range(seen.first_half()), range(seen.second_half()));
+        let first = range(seen.first_half());
+        let second = range(seen.second_half());
         line(
             &mut text,
             format_args!(
@@ -95,10 +116,12 @@ fn process(seen: &Seen) -> String {
             ),
         );
     }
+
     let (Some(first), Some(last)) = (seen.samples.first(), seen.samples.last()) else { return text };
     let cpu = (last.usage.cpu_seconds - first.usage.cpu_seconds) / (last.at - first.at);
     let (Some(begun), Some(ended)) = (seen.polls.first(), seen.polls.last()) else { return text };
     let took = spread(seen.polls.iter().map(|poll| poll.took));
+
     line(
         &mut text,
         format_args!(
@@ -112,6 +135,7 @@ fn process(seen: &Seen) -> String {
             cpu * 100.0
         ),
     );
+
     text
 }
 
@@ -128,6 +152,7 @@ fn answers(seen: &Seen) -> String {
         slow.closed,
         slow.refused
     );
+
     table(&mut text, "/metrics: ", &seen.scrapes);
     table(&mut text, "", &seen.visits);
     text

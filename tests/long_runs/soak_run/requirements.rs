@@ -65,27 +65,31 @@ impl Seen {
         let mut misses = Vec::new();
         for poll in &self.polls {
             let end = poll.at + poll.took;
-            misses.extend(poll.missed.iter().map(|(node, why)| {
+            for (node, why) in &poll.missed {
                 let because = self.reason((poll.at, end), |fault| fault.nodes.contains(node));
-                Miss { at: poll.at, node: node.clone(), why: why.clone(), because }
-            }));
+                misses.push(Miss { at: poll.at, node: node.clone(), why: why.clone(), because });
+            }
         }
+
         for pair in self.polls.windows(2) {
             let [before, after] = pair else { continue };
             let whole = (before.at, after.at + after.took);
             let nobody = |why: String, because| Miss { at: before.at, node: String::new(), why, because };
+
             if after.overruns > before.overruns {
                 misses.push(nobody(
                     "a poll took longer than the interval".into(),
                     self.reason(whole, |_| false),
                 ));
             }
+
             let polls = after.polls - before.polls;
             // A changed configuration starts with a poll at once: two polls may be closer than the interval.
             if after.at - before.at > INTERVAL * (polls.max(1.0) + 0.5) {
                 let why = format!("{:.1} s between two polls", after.at - before.at);
                 misses.push(nobody(why, self.reason(whole, |_| false)));
             }
+
             let hidden = after.errors - before.errors - after.missed.len() as f64;
             if polls > 1.0 && hidden > 0.0 {
                 let because = self.reason(whole, |fault| !fault.nodes.is_empty());
@@ -95,6 +99,7 @@ impl Seen {
                 ));
             }
         }
+
         misses
     }
 
@@ -108,65 +113,65 @@ impl Seen {
         let unexplained: Vec<_> = misses.iter().filter(|miss| miss.because.is_none()).collect();
         let failed: usize = self.tallies().map(|tally| tally.failures.len()).sum();
         let queries: usize = failed + self.tallies().map(|tally| tally.took.len()).sum::<usize>();
+
         let rss = spread(self.second_half().iter().map(|sample| sample.usage.rss_mb));
         let [before, after] = &self.quiet;
         let same = |of: fn(&Sample) -> f64| of(before) == of(after);
-        let unmoved = |of: fn(&Sample) -> f64| {
+        let check_no_growth = |what, of: fn(&Sample) -> f64| {
             // A busy machine may read the two counters of a sample at different times: one sample proves nothing.
-            let (first, second) = (median(self.first_half(), of), median(self.second_half(), of));
-            (
-                format!("median {first} in the first half, {second} in the second"),
-                second <= first + ON_ITS_WAY,
-            )
+            let first = median(self.first_half(), of);
+            let second = median(self.second_half(), of);
+            Bar {
+                what,
+                found: format!("median {first} in the first half, {second} in the second"),
+                holds: second <= first + ON_ITS_WAY,
+            }
         };
-        let bar = |what, (found, holds)| Bar { what, found, holds };
+
         let mut bars = vec![
-            bar(
-                "every missed node and every missing poll is explained by a fault",
-                (
-                    format!("{} misses, {} of them unexplained", misses.len(), unexplained.len()),
-                    unexplained.is_empty(),
+            Bar {
+                what: "every missed node and every missing poll is explained by a fault",
+                found: format!("{} misses, {} of them unexplained", misses.len(), unexplained.len()),
+                holds: unexplained.is_empty(),
+            },
+            Bar {
+                what: "no request fails",
+                found: format!("{failed} of {} failed", queries + self.looks_failed.len()),
+                holds: queries > 0 && failed == 0 && self.looks_failed.is_empty(),
+            },
+            Bar {
+                what: "resident memory within 15 % of its mean in the second half",
+                found: format!(
+                    "{:.2} MB, from −{:.2} % to +{:.2} %",
+                    rss.mean,
+                    rss.below * 100.0,
+                    rss.above * 100.0
                 ),
-            ),
-            bar(
-                "no request fails",
-                (
-                    format!("{failed} of {} failed", queries + self.looks_failed.len()),
-                    queries > 0 && failed == 0 && self.looks_failed.is_empty(),
+                holds: rss.below <= MAX_DEVIATION && rss.above <= MAX_DEVIATION,
+            },
+            check_no_growth("file descriptors without HTTP connections do not grow", |sample| {
+                sample.other_fds
+            }),
+            check_no_growth("tasks without HTTP connections do not grow", |sample| sample.other_tasks),
+            Bar {
+                what: "the same connections, file descriptors and tasks after the run as before",
+                found: format!(
+                    "{}, {} and {}; before {}, {} and {}",
+                    after.connections,
+                    after.usage.fds,
+                    after.tasks(),
+                    before.connections,
+                    before.usage.fds,
+                    before.tasks()
                 ),
-            ),
-            bar(
-                "resident memory within 15 % of its mean in the second half",
-                (
-                    format!(
-                        "{:.2} MB, from −{:.2} % to +{:.2} %",
-                        rss.mean,
-                        rss.below * 100.0,
-                        rss.above * 100.0
-                    ),
-                    rss.below <= MAX_DEVIATION && rss.above <= MAX_DEVIATION,
-                ),
-            ),
-            bar("file descriptors without HTTP connections do not grow", unmoved(|sample| sample.other_fds)),
-            bar("tasks without HTTP connections do not grow", unmoved(|sample| sample.other_tasks)),
-            bar(
-                "the same connections, file descriptors and tasks after the run as before",
-                (
-                    format!(
-                        "{}, {} and {}; before {}, {} and {}",
-                        after.connections,
-                        after.usage.fds,
-                        after.tasks(),
-                        before.connections,
-                        before.usage.fds,
-                        before.tasks()
-                    ),
-                    same(|it| it.connections) && same(|it| it.usage.fds) && same(Sample::tasks),
-                ),
-            ),
+                holds: same(|it| it.connections) && same(|it| it.usage.fds) && same(Sample::tasks),
+            },
         ];
+
         // In a short run, the allocator has not settled yet.
-        bars.extend(self.full.then(|| self.check_memory_growth()));
+        if self.full {
+            bars.push(self.check_memory_growth());
+        }
         bars
     }
 
@@ -229,7 +234,8 @@ pub(crate) struct Spread {
 /// Computes the range; the values must not be 0.
 pub(crate) fn spread(values: impl Iterator<Item = f64> + Clone) -> Spread {
     let mean = values.clone().sum::<f64>() / values.clone().count() as f64;
-    let (least, most) = (values.clone().fold(f64::MAX, f64::min), values.fold(0.0, f64::max));
+    let least = values.clone().fold(f64::MAX, f64::min);
+    let most = values.fold(0.0, f64::max);
     Spread { mean, below: (mean - least) / mean, above: (most - mean) / mean }
 }
 
@@ -247,6 +253,7 @@ fn miss_is_explained_only_by_a_fault_of_its_node_and_time() {
             fault.nodes.iter().any(|of| of == node)
         })
     };
+
     assert_eq!(why("a", (12.0, 12.7)), Some("hung"));
     assert_eq!(why("a", (9.5, 10.2)), Some("hung"), "a poll that had begun before the fault");
     assert_eq!(why("a", (22.0, 22.1)), Some("hung"), "the second poll after the recovery");

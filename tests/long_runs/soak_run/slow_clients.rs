@@ -43,6 +43,7 @@ fn open(address: SocketAddr, number: usize) -> Option<Held> {
         stream.write_all(HEAD).ok()?;
         stream.shutdown(Shutdown::Write).ok()?;
     }
+
     stream.set_nonblocking(true).ok()?;
     let silent = half_closed || number.is_multiple_of(2);
     Some(Held { stream, sent: if silent { HEAD.len() } else { 0 } })
@@ -66,19 +67,27 @@ pub(crate) fn hold(address: &str, over: &Over) -> Slow {
     let address: SocketAddr = address.parse().expect("host:port");
     let mut all: Vec<Option<Held>> = (0..HELD + HALF_CLOSED).map(|_| None).collect();
     let mut slow = Slow::default();
+
     while !over.is() {
         let mut room = AT_ONCE;
         for (number, place) in all.iter_mut().enumerate() {
-            if place.as_mut().is_some_and(|held| !held.drip()) {
-                *place = None;
-                slow.closed += 1;
+            if let Some(held) = place {
+                let is_open = held.drip();
+                if !is_open {
+                    *place = None;
+                    slow.closed += 1;
+                }
             }
+
             if place.is_none() && (number >= HELD || room > 0) {
-                room -= usize::from(number < HELD);
+                if number < HELD {
+                    room -= 1;
+                }
                 *place = open(address, number);
                 if place.is_some() { slow.opened += 1 } else { slow.refused += 1 }
             }
         }
+
         sleep(STEP);
     }
     slow

@@ -64,6 +64,7 @@ const USED: [&str; 3] =
 fn scrape(client: &mut Client, wanted: &[&str]) -> Result<Samples, String> {
     let answer = client.get("/metrics", "").map_err(|error| error.to_string())?;
     let text = String::from_utf8(answer.body).map_err(|error| error.to_string())?;
+
     let name = |line: &str| {
         let line = line.strip_prefix("# HELP ").or_else(|| line.strip_prefix("# TYPE ")).unwrap_or(line);
         line.split(['{', ' ']).next().is_some_and(|name| wanted.contains(&name))
@@ -75,7 +76,9 @@ fn scrape(client: &mut Client, wanted: &[&str]) -> Result<Samples, String> {
 /// Records every poll until `over` is set; the second value has the errors of failed scrapes.
 pub(crate) fn polls(address: &str, nodes: &[String], over: &Over) -> (Vec<Poll>, Vec<String>) {
     let mut client = Client::new(address);
-    let (mut polls, mut failures) = (Vec::<Poll>::new(), Vec::new());
+    let mut polls = Vec::<Poll>::new();
+    let mut failures = Vec::new();
+
     while !over.is() {
         match scrape(&mut client, &TOLD_BY) {
             Ok(samples) => {
@@ -88,6 +91,7 @@ pub(crate) fn polls(address: &str, nodes: &[String], over: &Over) -> (Vec<Poll>,
         }
         sleep(LOOK);
     }
+
     (polls, failures)
 }
 
@@ -120,7 +124,8 @@ impl Poll {
 /// Samples the process every `every` until `over` is set.
 pub(crate) fn samples(address: &str, pid: u32, every: Duration, over: &Over) -> Vec<Sample> {
     let mut client = Client::new(address);
-    let (mut samples, mut due) = (Vec::new(), Instant::now());
+    let mut samples = Vec::new();
+    let mut due = Instant::now();
     while !over.is() {
         samples.extend(sample(&mut client, pid));
         due += every;
@@ -135,7 +140,9 @@ pub(crate) fn samples(address: &str, pid: u32, every: Duration, over: &Over) -> 
 pub(crate) fn sample(client: &mut Client, pid: u32) -> Option<Sample> {
     let metrics = scrape(client, &USED).ok()?;
     let connections = metrics.value("rediscluster_exporter_http_connections", &[]);
-    let (usage, further) = (Usage::of(pid), count_further_connections(pid)?);
+
+    let usage = Usage::of(pid);
+    let further = count_further_connections(pid)?;
     Some(Sample {
         at: now(),
         usage: Usage { fds: usage.fds - further, ..usage },
@@ -145,10 +152,12 @@ pub(crate) fn sample(client: &mut Client, pid: u32) -> Option<Sample> {
     })
 }
 
-/// The connections that stay open for five minutes after a late reply. More than three to one node would be a leak.
+/// Counts the process's connections beyond the first to each peer. They stay open for five minutes after a late reply. At
+/// most three count for each node, because more would be a leak.
 fn count_further_connections(pid: u32) -> Option<f64> {
     let files = std::fs::read_dir(format!("/proc/{pid}/fd")).ok()?.flatten();
     let own = Vec::from_iter(files.filter_map(|file| std::fs::read_link(file.path()).ok()));
+
     let table = std::fs::read_to_string(format!("/proc/{pid}/net/tcp")).ok()?;
     let sockets = table.lines().map(|line| Vec::from_iter(line.split_whitespace()));
     let peers = sockets.filter(|it| own.contains(&format!("socket:[{}]", it[9]).into())).map(|it| it[2]);
