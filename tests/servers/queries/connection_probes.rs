@@ -36,20 +36,26 @@ impl Watched {
         let mut cluster =
             config::Cluster { seeds: vec![served.node("m1").target()], credentials, ..cluster() };
         change(&mut cluster);
-        let (interval, slow_interval) = (Duration::from_millis(200), Duration::from_secs(slow_seconds));
+
+        let interval = Duration::from_millis(200);
+        let slow_interval = Duration::from_secs(slow_seconds);
         let settings = Poll { interval, slow_interval, timeout: Duration::from_secs(20), ..Poll::default() };
-        let (runtime, (sender, snapshots), target) =
-            (Runtime::new().unwrap(), channel(), served.node("m1").target());
+        let runtime = Runtime::new().unwrap();
+        let (sender, snapshots) = channel();
+        let target = served.node("m1").target();
         let context = PollerContext::default();
         let counters = Arc::clone(&context.counters);
         runtime.spawn(async move {
             let mut poller = Poller::new(&Arc::new(cluster), settings, History::default(), context);
             let publish = move |result: redis_cluster_exporter::poll_result::PollResult| {
                 let mut own = result.view.members.iter().filter_map(|member| member.snapshot.clone());
-                drop(own.find(|snapshot| snapshot.target == target).map(|snapshot| sender.send(snapshot)));
+                if let Some(snapshot) = own.find(|snapshot| snapshot.target == target) {
+                    drop(sender.send(snapshot));
+                }
             };
             poller.run(publish, std::future::pending()).await;
         });
+
         let watched = Self { snapshots, _runtime: runtime, served, counters };
         watched.until(|snapshot| snapshot.query_result.is_ok());
         watched
@@ -83,11 +89,13 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
     let watched = Watched::start(1, |_| {});
     watched.until(|snapshot| snapshot.exporter_connections >= 3);
     watched.until_probed();
+
     // A late reply on a busy machine opens further connections with a name, but those of probes have none.
     watched.until(|snapshot| snapshot.exporter_connections >= watched.count("CLIENT") as u64 + 2);
     assert_eq!((watched.count("CLIENT SETINFO"), watched.count("HELLO")), (0, 0));
     assert_eq!(watched.counters.connects.get(), 2, "the polls keep their connections to both nodes");
     assert!(watched.count("AUTH") >= 2);
+
     // Every command that the node has replied to is counted as the exporter's own.
     watched.until(|snapshot| {
         (snapshot.exporter_commands, snapshot.exporter_connections)
@@ -98,7 +106,8 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
 #[test]
 fn probes_can_be_turned_off() {
     let watched = Watched::start(0, |cluster| {
-        (cluster.service.skips_probes, cluster.service.skips_pings) = (true, true);
+        cluster.service.skips_probes = true;
+        cluster.service.skips_pings = true;
     });
     for _ in 0..5 {
         watched.until(|snapshot| snapshot.connection_probe == ConnectionProbe::Off);
@@ -115,11 +124,14 @@ fn refusals_fail_probes_while_the_old_connection_works() {
         (Fault::WrongPass, ErrorCause::WrongPassword),
     ] {
         assert_eq!(watched.until_probed().exporter_failed_logins, 0);
+
         watched.node().set_fault(fault);
         let snapshot = watched.until_failures(3);
+
         let ConnectionProbe::Failed { error, cause, .. } = &snapshot.connection_probe else { unreachable!() };
         assert_eq!((*cause, &snapshot.query_result), (expected, &Ok(())), "{error}");
         assert_eq!(snapshot.exporter_failed_logins >= 3, fault == Fault::WrongPass);
+
         watched.node().clear_fault();
     }
     watched.until_probed();
@@ -129,11 +141,14 @@ fn refusals_fail_probes_while_the_old_connection_works() {
 fn probe_does_not_send_ping_to_a_node_that_denies_it() {
     let watched = Watched::start(0, |_| {});
     watched.node().set_fault(Fault::NoPerm(&["PING"]));
+
     let denied = watched.until(|snapshot| !snapshot.denied_commands.is_empty()).exporter_connections;
     let settled = watched.until(|snapshot| snapshot.exporter_connections >= denied + 2).exporter_connections;
     let pings = watched.count("PING");
+
     watched.until(|snapshot| snapshot.exporter_connections >= settled + 3);
     let denials = watched.until_probed().exporter_denials;
+
     assert_eq!(watched.count("PING"), pings);
     assert!((1..=pings as u64).contains(&denials), "{denials}");
 }
@@ -145,7 +160,7 @@ fn start_with_token(dir: &std::path::Path, slow_seconds: u64) -> Watched {
         ["-c", "cd \"$0\" && echo >>runs && cat token", dir.to_str().unwrap()].map(str::to_owned).to_vec();
     let password_command = Some(PasswordProgram { program: "/bin/sh".to_owned(), arguments });
     Watched::start(slow_seconds, |cluster| {
-        cluster.credentials = Credentials { password_command, ..Credentials::default() }
+        cluster.credentials = Credentials { password_command, ..Credentials::default() };
     })
 }
 
@@ -164,6 +179,7 @@ fn refused_token_is_renewed_before_a_probe_fails() {
     for name in watched.served.names() {
         watched.served.node(&name).set_password("new");
     }
+
     let refused = watched.until(|snapshot| snapshot.exporter_failed_logins > 0).exporter_connections;
     let renewed = watched.until(|snapshot| {
         assert!(
@@ -173,6 +189,7 @@ fn refused_token_is_renewed_before_a_probe_fails() {
         );
         snapshot.exporter_connections >= refused + 3
     });
+
     assert_eq!(count_runs(dir.path()), 2);
     // Up to three PINGs for a late reply can log in at the same time as the probe.
     assert!((1..=4).contains(&renewed.exporter_failed_logins), "{}", renewed.exporter_failed_logins);
@@ -183,8 +200,10 @@ fn token_that_stays_refused_is_not_renewed_for_every_probe() {
     let dir = tempfile::tempdir().unwrap();
     let mut watched = start_with_token(dir.path(), 3600);
     watched.node().set_fault(Fault::WrongPass);
+
     // This sign of trouble starts the first probe, long before it is due.
     watched.served.change(|cluster| cluster.info("m1", "rejected_connections", "1"));
     watched.until_failures(35);
+
     assert_eq!(count_runs(dir.path()), 2);
 }

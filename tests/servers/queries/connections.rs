@@ -21,7 +21,9 @@ fn reply(replies: &Replies, command_id: CommandId) -> &Reply {
 async fn first_query_sends_every_command() {
     let node = FakeNode::healthy().spawn().await;
     let before = system_clock::now();
+
     let replies = TestClient::new(node.target()).query_with(false, &[5, 16383]).await;
+
     assert_eq!(replies.error, None);
     let asked: Vec<CommandId> = replies.command_replies.iter().map(|answer| answer.command).collect();
     let wanted: Vec<CommandId> = CommandId::ALL
@@ -31,6 +33,7 @@ async fn first_query_sends_every_command() {
         })
         .collect();
     assert_eq!(asked, wanted);
+
     assert!(reply(&replies, CommandId::Info).text().unwrap().contains("redis_version:7.0.15"));
     assert_eq!(reply(&replies, CommandId::LastSave), &Reply::Int(1_795_361_599));
     assert_eq!(replies.slot_key_counts, [(5, Reply::Int(7)), (16383, Reply::Int(7))]);
@@ -44,9 +47,11 @@ async fn first_query_sends_every_command() {
 async fn twenty_queries_use_one_connection_and_one_write_each() {
     let node = FakeNode::healthy().spawn().await;
     let mut client = TestClient::new(node.target());
+
     for _ in 0..20 {
         assert_eq!(kind(&client.query().await), "none");
     }
+
     assert_eq!((node.connections(), client.connector.counters.connects.get(), node.reads()), (1, 1, 20));
 }
 
@@ -54,6 +59,7 @@ async fn twenty_queries_use_one_connection_and_one_write_each() {
 async fn names_connection_with_first_request_only() {
     let node = FakeNode::healthy().spawn().await;
     let mut client = TestClient::new(node.target());
+
     client.query().await;
     let first = node.new_commands();
     assert_eq!(first[..2], ["CLIENT SETNAME redis-cluster-exporter", "PING"]);
@@ -62,6 +68,7 @@ async fn names_connection_with_first_request_only() {
         2 + 16,
         "every command but the opt-in ones, one of them PING, and the mark: {first:?}"
     );
+
     client.query().await;
     assert_eq!(node.new_commands()[0], "PING");
 }
@@ -79,8 +86,8 @@ async fn sends_slow_commands_seldom_and_repeats_their_last_replies() {
         node.new_commands(),
         ["PING", "INFO", "CLUSTER INFO", "CLUSTER NODES", "PING redis-cluster-exporter-2"]
     );
-    let (old, new) =
-        (first.reply_to(CommandId::LastSave).unwrap(), second.reply_to(CommandId::LastSave).unwrap());
+    let old = first.reply_to(CommandId::LastSave).unwrap();
+    let new = second.reply_to(CommandId::LastSave).unwrap();
     assert_eq!((&old.reply, old.sent_at), (&new.reply, new.sent_at));
     assert!(second.reply_to(CommandId::Info).unwrap().sent_at > old.sent_at);
 
@@ -94,6 +101,7 @@ async fn sends_opt_in_commands_if_enabled() {
         Cluster { command_stats: true, latency_stats: true, hot_keys: true, ..cluster() },
         node.target(),
     );
+
     let replies = client.query().await;
     assert!(reply(&replies, CommandId::CommandStats).text().unwrap().contains("cmdstat_ping"));
     let asked = COMMANDS.iter().filter(|command_id| command_id.frequency != Frequency::OnDemand);
@@ -104,9 +112,11 @@ async fn sends_opt_in_commands_if_enabled() {
 async fn sends_unsupported_command_once_per_connection() {
     let node = FakeNode::healthy().spawn().await;
     let mut client = TestClient::new(node.target());
+
     client.query().await;
     let times = |commands: &[String]| commands.iter().filter(|c| *c == "CLUSTER GETSLOTMIGRATIONS").count();
     assert_eq!(times(&node.new_commands()), 1);
+
     let replies = client.query_slow().await;
     assert_eq!(times(&node.new_commands()), 0);
     assert!(
@@ -141,6 +151,7 @@ async fn does_not_send_acl_users_if_its_check_is_disabled() {
     let node = FakeNode::healthy().spawn().await;
     let disabled = CheckSettings { enabled: Some(false), severity: None, hold: None };
     let checks = [("nodes_differ".to_owned(), disabled)].into();
+
     let replies = TestClient::with_cluster(Cluster { checks, ..cluster() }, node.target()).query().await;
     assert!(replies.reply_to(CommandId::Info).is_some() && replies.reply_to(CommandId::AclUsers).is_none());
 }
@@ -149,6 +160,7 @@ async fn does_not_send_acl_users_if_its_check_is_disabled() {
 async fn does_not_repeat_denied_commands_on_the_same_connection() {
     let node = FakeNode::healthy().fault(Fault::NoPerm(&["CONFIG", "CLUSTER GETSLOT"])).spawn().await;
     let mut client = TestClient::new(node.target());
+
     let replies = client.query().await;
     assert_eq!(replies.error, None);
     let denied = reply(&replies, CommandId::ConfigGet).clone();
@@ -165,6 +177,7 @@ async fn does_not_repeat_denied_commands_on_the_same_connection() {
 async fn key_count_error_names_every_denied_command() {
     let node = FakeNode::healthy().fault(Fault::NoPerm(&["DBSIZE", "CLUSTER COUNTKEYS"])).spawn().await;
     let mut client = TestClient::new(node.target());
+
     let uncounted = client.node.count_keys(&[0, 1]).await.unwrap_err();
     assert_eq!(uncounted.error.kind(), "denied");
     let refused: Vec<CommandId> = uncounted.refusals.iter().map(|answer| answer.command).collect();
@@ -175,6 +188,7 @@ async fn key_count_error_names_every_denied_command() {
 async fn denied_required_command_does_not_fail_the_query() {
     let node = FakeNode::healthy().fault(Fault::NoPerm(&["CLUSTER"])).spawn().await;
     let mut client = TestClient::new(node.target());
+
     for _ in 0..2 {
         let replies = client.query().await;
         assert_eq!(replies.error, None);
@@ -182,6 +196,7 @@ async fn denied_required_command_does_not_fail_the_query() {
             matches!(reply(&replies, CommandId::ClusterNodes), Reply::Error { code, .. } if code == "NOPERM")
         );
     }
+
     assert_eq!(node.connections(), 1);
 }
 
@@ -190,12 +205,14 @@ async fn returns_errors_of_loading_busy_and_redirecting_nodes() {
     for (fault, code) in [(Fault::Loading, "LOADING"), (Fault::Busy, "BUSY"), (Fault::Moved, "MOVED")] {
         let node = FakeNode::healthy().fault(fault).spawn().await;
         let mut client = TestClient::new(node.target());
+
         let replies = client.query().await;
         assert_eq!(replies.error, None, "{fault:?}");
         assert!(
             matches!(reply(&replies, CommandId::Info), Reply::Error { code: c, .. } if c == code),
             "{fault:?}"
         );
+
         node.clear_fault();
         let healed = client.query().await;
         assert_eq!(healed.command_replies.len(), 16);
@@ -212,7 +229,9 @@ async fn returns_errors_of_loading_busy_and_redirecting_nodes() {
 async fn requests_settings_one_by_one_if_server_takes_one_name() {
     let node = FakeNode::healthy().fault(Fault::OneSetting).spawn().await;
     let mut client = TestClient::new(node.target());
+
     assert!(matches!(reply(&client.query().await, CommandId::ConfigGet), Reply::Error { .. }));
+
     node.new_commands();
     let replies = client.query().await;
     let singles = |commands: Vec<String>| commands.iter().filter(|c| c.starts_with("CONFIG GET ")).count();
@@ -223,8 +242,10 @@ async fn requests_settings_one_by_one_if_server_takes_one_name() {
         pairs,
         [("appendonly", Some("no")), ("cluster-node-timeout", Some("15000")), ("maxmemory", Some("0"))]
     );
+
     client.query().await;
     assert_eq!(singles(node.new_commands()), 0);
+
     client.query_slow().await;
     assert_eq!(singles(node.new_commands()), QUERIED_SETTINGS.len());
 }
@@ -234,6 +255,7 @@ async fn resolve_error_names_the_host() {
     let server = DnsServer::start().await;
     let target = Target::Tcp(Address::new("no-such-host", 6379));
     let mut client = TestClient::with_resolver(cluster(), target, Duration::from_secs(20), server.resolver());
+
     let failure = client.query().await.error.unwrap();
     assert!(matches!(&failure, QueryError::Resolve { host, .. } if host == "no-such-host"), "{failure}");
 }
@@ -245,12 +267,15 @@ async fn connects_to_known_addresses_if_name_cannot_be_resolved() {
     let node = FakeNode::healthy().spawn().await;
     let target = Target::Tcp(Address::new("redis", node.address().port));
     let mut client = TestClient::with_resolver(cluster(), target, Duration::from_secs(2), server.resolver());
+
     assert_eq!(kind(&client.query().await), "none");
+
     for answer in [Answer::ServFail, Answer::Silent] {
         server.answer("redis", answer);
         node.close_connections();
         assert_eq!(kind(&client.query().await), "none");
     }
+
     assert_eq!(node.connections(), 3);
 }
 
@@ -281,6 +306,7 @@ async fn logs_in_whether_line_ends_belong_to_the_password_or_not() {
     std::fs::write(&file, "\u{feff}pass\n\n").unwrap();
     let node = FakeNode::healthy().password("pass").spawn().await;
     let mut client = TestClient::with_cluster(with_password_file(file), node.target());
+
     for (password, attempts, error) in [
         ("pass", 1, "none"),
         ("pass\n", 2, "none"),
@@ -291,11 +317,8 @@ async fn logs_in_whether_line_ends_belong_to_the_password_or_not() {
         node.set_password(password);
         node.close_connections();
         assert_eq!(kind(&client.query().await), error, "{password:?}");
-        assert_eq!(
-            node.new_commands().iter().filter(|line| line.starts_with("AUTH")).count(),
-            attempts,
-            "{password:?}"
-        );
+        let logins = node.new_commands().iter().filter(|line| line.starts_with("AUTH")).count();
+        assert_eq!(logins, attempts, "{password:?}");
     }
 }
 
@@ -306,17 +329,20 @@ async fn reads_password_file_for_every_connection() {
     std::fs::write(&file, "old\n").unwrap();
     let node = FakeNode::healthy().password("old").spawn().await;
     let mut client = TestClient::with_cluster(with_password_file(file.clone()), node.target());
+
     assert_eq!(kind(&client.query().await), "none");
     assert_eq!(node.new_commands()[0], "AUTH old");
 
     node.set_password("new");
     assert_eq!(kind(&client.query().await), "none", "a live connection stays admitted");
+
     node.close_connections();
     let refused = client.query().await.error.unwrap();
     assert_eq!(
         refused.to_string(),
         "authentication failed: WRONGPASS invalid username-password pair or user is disabled."
     );
+
     std::fs::write(&file, "new").unwrap();
     assert_eq!(kind(&client.query().await), "none");
 

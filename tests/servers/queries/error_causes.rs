@@ -71,13 +71,16 @@ fn list_tls_cases(authority: &Authority) -> Vec<Case> {
     let expired = authority.issue_until("expired", "127.0.0.1", 2001);
     let (cert_file, key_file) = authority.issue_until("client", "monitor", 2001);
     let expired_client = Tls { cert_file: Some(cert_file), key_file: Some(key_file), ..authority.trusted() };
+
     std::fs::write(authority.path("ca.key"), authority.issuer.key().serialize_pem()).unwrap();
     let own = (authority.path("ca.pem"), authority.path("ca.key"));
     let foreign = Authority::new();
     std::fs::write(foreign.path("ca.key"), foreign.issuer.key().serialize_pem()).unwrap();
     let foreign_own = (foreign.path("ca.pem"), foreign.path("ca.key"));
+
     let missing_file = Tls { ca_file: Some(authority.path("missing.pem")), ..Tls::default() };
     let mutual = || serving(authority.server("127.0.0.1", true));
+
     vec![
         (trusting(), FakeNode::healthy().fault(Fault::Frozen), ErrorCause::HandshakeTimeout),
         (trusting(), FakeNode::healthy().fault(Fault::MaxClients), ErrorCause::PlainPort),
@@ -96,20 +99,24 @@ fn list_tls_cases(authority: &Authority) -> Vec<Case> {
 async fn provoke_errors() -> Vec<ClassifiedReplies> {
     let authority = Authority::new();
     let cases = list_plain_cases().into_iter().chain(list_tls_cases(&authority));
-    join_all(cases.map(|(cluster, script, cause)| async move {
-        let node = script.spawn().await;
+    join_all(cases.map(provoke_error)).await
+}
+
+/// Queries the node of a case, and checks that the query fails with the cause of the case.
+async fn provoke_error((cluster, script, cause): Case) -> ClassifiedReplies {
+    let node = script.spawn().await;
+    if cause == ErrorCause::ConnectionRefused {
         // The node closes its port a moment after it has started.
-        while cause == ErrorCause::ConnectionRefused
-            && TcpStream::connect(node.address().to_string()).await.is_ok()
-        {}
-        let mut client = TestClient::with_timeout(cluster, node.target(), Duration::from_secs(5));
-        let failed = client.query_with_cause().await;
-        let snapshot =
-            parse_all_nodes_with_causes(once(failed.as_pair()), &mut Default::default(), None).remove(0);
-        assert_eq!(snapshot.error_cause, Some(cause), "{:?}", snapshot.query_result);
-        failed
-    }))
-    .await
+        while TcpStream::connect(node.address().to_string()).await.is_ok() {}
+    }
+
+    let mut client = TestClient::with_timeout(cluster, node.target(), Duration::from_secs(5));
+    let failed = client.query_with_cause().await;
+
+    let snapshot =
+        parse_all_nodes_with_causes(once(failed.as_pair()), &mut Default::default(), None).remove(0);
+    assert_eq!(snapshot.error_cause, Some(cause), "{:?}", snapshot.query_result);
+    failed
 }
 
 fn reword(error: &mut QueryError) {
@@ -138,18 +145,22 @@ fn list_verdicts(failed: &ClassifiedReplies, change: fn(&mut QueryError)) -> Vec
         for poll in first_poll..3 {
             let mut replies = Cluster::healthy(3, 1).later(Duration::from_secs(5 * poll)).replies();
             let mut causes = vec![None; replies.len()];
-            for (node, cause) in replies.iter_mut().zip(&mut causes).take(if poll == 0 { 0 } else { failing })
-            {
-                let (target, queried_at) = (node.target.clone(), node.queried_at);
+            let failing_now = if poll == 0 { 0 } else { failing };
+            for (node, cause) in replies.iter_mut().zip(&mut causes).take(failing_now) {
+                let target = node.target.clone();
+                let queried_at = node.queried_at;
                 *node = Replies { target, queried_at, ..failed.replies.clone() };
                 *cause = failed.error_cause;
             }
+
             let mut nodes =
                 parse_all_nodes_with_causes(replies.iter().zip(causes), &mut history.parse_cache, None);
-            nodes
-                .iter_mut()
-                .filter_map(|node| Arc::make_mut(node).query_result.as_mut().err())
-                .for_each(change);
+            for node in &mut nodes {
+                if let Err(error) = &mut Arc::make_mut(node).query_result {
+                    change(error);
+                }
+            }
+
             let snapshots = Snapshots { nodes, polled_at: replies[0].queried_at, ..Snapshots::default() };
             let result = analyze_snapshots(&AnalysisSettings::default(), snapshots, &mut history);
             for checked in &result.check_results {
@@ -161,6 +172,7 @@ fn list_verdicts(failed: &ClassifiedReplies, change: fn(&mut QueryError)) -> Vec
             verdicts.extend(result.notes.iter().map(|note| evidence(&note.content, "advice")));
         }
     }
+
     verdicts
 }
 
@@ -169,22 +181,32 @@ async fn rewording_an_error_changes_no_verdict() {
     let mut depend_on_cause = 0;
     for original in provoke_errors().await {
         let verdicts = list_verdicts(&original, |_| {});
+
         let mut reworded = original.clone();
-        reworded.replies.error.iter_mut().for_each(reword);
+        if let Some(error) = &mut reworded.replies.error {
+            reword(error);
+        }
         assert_eq!(list_verdicts(&reworded, reword), verdicts, "{:?}", original.replies.error);
+
         let without_cause = ClassifiedReplies { error_cause: None, ..reworded };
-        depend_on_cause += usize::from(list_verdicts(&without_cause, reword) != verdicts);
+        if list_verdicts(&without_cause, reword) != verdicts {
+            depend_on_cause += 1;
+        }
     }
+
     assert!(depend_on_cause > 15, "the verdicts show only {depend_on_cause} causes");
 }
 
 #[tokio::test]
 async fn capture_keeps_the_verdicts_also_without_the_texts() {
     for original in provoke_errors().await {
-        let (dir, mut anonymised) = (tempfile::tempdir().unwrap(), [original.replies.clone()]);
+        let dir = tempfile::tempdir().unwrap();
+        let mut anonymised = [original.replies.clone()];
         Anonymiser::from_replies(&anonymised).anonymise(&mut anonymised);
         capture::write_with_causes(dir.path(), once((&anonymised[0], original.error_cause))).unwrap();
+
         let (_, read) = capture::read_with_causes(dir.path()).unwrap().remove(0);
+
         assert_eq!(
             list_verdicts(&read, |_| {}),
             list_verdicts(&original, |_| {}),
@@ -194,7 +216,8 @@ async fn capture_keeps_the_verdicts_also_without_the_texts() {
     }
 }
 
-/// Other code has only the text. After a message was reworded, add the new text to `released_texts.rs`.
+/// Users of the public methods have only the text of an error, and not its cause. After a message was reworded, add the new
+/// text to `released_texts.rs`.
 #[tokio::test]
 async fn public_methods_understand_the_current_texts() {
     for original in provoke_errors().await {
@@ -210,25 +233,31 @@ async fn public_methods_understand_the_current_texts() {
 
 /// The checks that fire, with their situations, after the nodes at these positions have failed with `cause` for ten minutes.
 fn list_firing(cause: ErrorCause, failing: &[usize]) -> Vec<(&'static str, &'static str)> {
-    let (mut history, mut firing) = (History::default(), Vec::new());
+    let mut history = History::default();
+    let mut firing = Vec::new();
     for poll in 0..120 {
         let mut replies = Cluster::healthy(3, 1).later(Duration::from_secs(5 * poll)).replies();
         let mut causes = vec![None; replies.len()];
-        for index in failing.iter().copied().filter(|_| poll > 1) {
-            let node = Replies::new(replies[index].target.clone(), replies[index].queried_at);
-            replies[index] = Replies { error: Some(QueryError::Connect("failed".to_owned())), ..node };
-            causes[index] = Some(cause);
+        if poll > 1 {
+            for &index in failing {
+                let node = Replies::new(replies[index].target.clone(), replies[index].queried_at);
+                replies[index] = Replies { error: Some(QueryError::Connect("failed".to_owned())), ..node };
+                causes[index] = Some(cause);
+            }
         }
+
         let nodes = parse_all_nodes_with_causes(replies.iter().zip(causes), &mut history.parse_cache, None);
         let snapshots = Snapshots { nodes, polled_at: replies[0].queried_at, ..Snapshots::default() };
+
         firing.clear();
-        for checked in analyze_snapshots(&AnalysisSettings::default(), snapshots, &mut history).check_results
-        {
-            firing.extend(
-                checked.state.findings().iter().map(|finding| (checked.check.code, finding.situation)),
-            );
+        let result = analyze_snapshots(&AnalysisSettings::default(), snapshots, &mut history);
+        for checked in result.check_results {
+            for finding in checked.state.findings() {
+                firing.push((checked.check.code, finding.situation));
+            }
         }
     }
+
     firing
 }
 

@@ -38,8 +38,10 @@ async fn classifies_each_fault_before_the_deadline() {
         let floods = matches!(fault, Fault::LongText | Fault::EndlessLine);
         let timeout = if floods { Duration::from_secs(20) } else { TIMEOUT };
         let mut client = TestClient::with_timeout(cluster(), node.target(), timeout);
+
         let begun = Instant::now();
         let replies = client.query().await;
+
         assert!(begun.elapsed() < timeout + Duration::from_secs(2), "{fault:?} took {:?}", begun.elapsed());
         assert_eq!(kind(&replies), wanted, "{fault:?} gave {:?}", replies.error);
         assert!(replies.command_replies.is_empty(), "{fault:?}");
@@ -67,10 +69,12 @@ async fn classifies_faults_on_open_connection_alike() {
         let node = FakeNode::healthy().spawn().await;
         let mut client = TestClient::new(node.target());
         assert_eq!(kind(&client.query().await), "none");
+
         node.set_fault(fault);
         tokio::time::sleep(Duration::from_millis(20)).await;
         let replies = client.query().await;
         assert_eq!(kind(&replies), wanted, "{fault:?} gave {:?}", replies.error);
+
         node.clear_fault();
         tokio::time::sleep(Duration::from_millis(20)).await;
         assert_eq!(kind(&client.query().await), "none", "{fault:?}");
@@ -89,6 +93,7 @@ async fn timeout_names_the_step() {
     for (fault, wanted) in [(Fault::Hang, "waiting for replies"), (Fault::Trickle, "reading replies")] {
         let node = FakeNode::healthy().fault(fault).spawn().await;
         let replies = TestClient::new(node.target()).query().await;
+
         let Some(QueryError::Timeout { during, after_ms: 400 }) = replies.error else {
             panic!("{:?}", replies.error);
         };
@@ -114,13 +119,16 @@ async fn late_reply_is_not_taken_for_that_to_a_later_command() {
     let node = FakeNode::healthy().fault(Fault::LateReply).spawn().await;
     let mut client = TestClient::new(node.target());
     assert_eq!(kind(&client.query().await), "none");
+
     tokio::time::sleep(Duration::from_millis(80)).await;
     node.clear_fault();
-    // It is in the socket now: that connection is not used again.
+
+    // The late reply is in the socket now, so that connection must not be used again.
     let replies = client.query().await;
     assert_eq!(replies.error, None);
     assert_eq!(*replies.reply_to(CommandId::Ping).unwrap().reply, Reply::Status("PONG".into()));
     assert_eq!(node.connections(), 2);
+
     assert_eq!(kind(&client.query().await), "none");
     assert_eq!(node.connections(), 2);
 }
@@ -130,9 +138,11 @@ async fn cancelled_query_closes_the_connection() {
     let node = FakeNode::healthy().spawn().await;
     let mut client = TestClient::new(node.target());
     client.query().await;
+
     node.set_fault(Fault::Hang);
     assert!(tokio::time::timeout(Duration::from_millis(50), client.query()).await.is_err());
     assert!(!client.node.is_connected());
+
     node.clear_fault();
     assert_eq!(kind(&client.query().await), "none");
 }
@@ -141,11 +151,14 @@ async fn cancelled_query_closes_the_connection() {
 async fn pauses_after_repeated_failures_to_connect() {
     let node = FakeNode::healthy().fault(Fault::SilentClose).spawn().await;
     let mut client = TestClient::new(node.target());
+
     client.query().await;
     client.query().await;
     assert_eq!(node.connections(), 4, "each attempt also tries a single PING");
+
     let replies = client.query().await;
     assert_eq!((node.connections(), kind(&replies), replies.duration), (4, "connect", Duration::ZERO));
+
     node.clear_fault();
     tokio::time::sleep(Duration::from_millis(1050)).await;
     assert_eq!(kind(&client.query().await), "none");

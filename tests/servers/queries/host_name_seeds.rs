@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// No other time limit, and every poll resolves host names.
+/// Poll settings without a time limit that a test could reach. Every poll resolves host names.
 const NO_TIME_LIMIT: Poll = Poll {
     interval: HOUR,
     timeout: HOUR,
@@ -74,10 +74,13 @@ fn polls_do_not_wait_for_unanswered_host_names() {
         // The resolver asks a silent server again, by default after five seconds.
         server.write_resolv_conf("nameserver 127.0.0.1\noptions timeout:30\n");
         let dead = ["dead-1", "dead-2", "dead-3", "dead-4"];
-        dead.iter().for_each(|name| server.answer(name, Answer::Held(vec![LOOPBACK])));
+        for name in &dead {
+            server.answer(name, Answer::Held(vec![LOOPBACK]));
+        }
         server.point("redis", "127.0.0.1");
         let seeds = [&dead[..], &["redis"]].concat();
         let mut poller = poller(&server, "test", &seeds, port(&served, "m1"), NO_TIME_LIMIT);
+
         let polls = async {
             while server.count_lookups("redis") < 5 {
                 assert_eq!(poll(&mut poller).await.view.count_reachable(), 6);
@@ -86,6 +89,7 @@ fn polls_do_not_wait_for_unanswered_host_names() {
             }
         };
         timeout(TIMEOUT, polls).await.expect("the name is resolved again");
+
         assert_eq!(server.count_lookups("dead-1"), 1, "queried again while unanswered");
     });
 }
@@ -100,7 +104,9 @@ fn unresolved_host_name_is_reported_with_the_reason() {
         let limited = Poll { timeout: Duration::from_secs(5), ..NO_TIME_LIMIT };
         let mut poller =
             poller(&server, "test", &["unknown", "silent"], 7000, limited).with_complete_first_poll();
+
         let result = poll(&mut poller).await;
+
         let errors: Vec<_> =
             result.view.failed_seeds.iter().map(|it| (it.target.to_string(), &it.error)).collect();
         let is = |at: usize, seed: &str, reason: &str| {
@@ -123,6 +129,7 @@ fn last_known_addresses_are_used_while_dns_fails() {
         server.point("redis", "127.0.0.1");
         let mut poller = poller(&server, "test", &["redis"], port(&served, "m1"), NO_TIME_LIMIT);
         assert_eq!(poll(&mut poller).await.view.count_reachable(), 6);
+
         server.answer("redis", Answer::ServFail);
         for name in served.names() {
             served.node(&name).set_fault(Fault::Refuse);
@@ -130,7 +137,10 @@ fn last_known_addresses_are_used_while_dns_fails() {
         for _ in 0..3 {
             assert_eq!(poll(&mut poller).await.view.count_reachable(), 0);
         }
-        served.names().iter().for_each(|name| served.node(name).clear_fault());
+
+        for name in &served.names() {
+            served.node(name).clear_fault();
+        }
         // After a refused connection the exporter waits before the next attempt.
         while poll(&mut poller).await.view.count_reachable() < 6 {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -151,10 +161,13 @@ fn changed_address_of_a_host_name_is_used_when_no_node_replies() {
         let replies = answers(&Cluster::healthy(1, 0).at("m1", &old.address()).replies()[0]);
         old.set_replies(replies.clone());
         new.set_replies(replies);
+
         let mut poller = poller(&server, "test", &["redis"], port, NO_TIME_LIMIT);
         assert_eq!(poll(&mut poller).await.view.count_reachable(), 1);
+
         old.set_fault(Fault::Refuse);
         assert_eq!(poll(&mut poller).await.view.count_reachable(), 0);
+
         server.point("redis", "127.0.0.2");
         while poll(&mut poller).await.view.count_reachable() == 0 {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -175,12 +188,15 @@ fn clusters_with_unresolved_names_do_not_delay_others() {
         for cluster in 0..60 {
             let name = format!("dead-{cluster}");
             let seeds = [1, 2, 3].map(|seed| format!("{name}-{seed}"));
-            seeds.iter().for_each(|seed| server.answer(seed, Answer::Silent));
+            for seed in &seeds {
+                server.answer(seed, Answer::Silent);
+            }
             let poller = poller(&server, &name, &seeds.each_ref().map(|seed| &**seed), 7000, often);
             let publisher = watch::Sender::new(None);
             publishers.push(publisher.subscribe());
             run(poller, publisher);
         }
+
         server.point("redis", "127.0.0.1");
         let mut http = web::start(&["test"], web::limits(), false).await;
         let publisher = http.results.remove(0);
@@ -188,6 +204,7 @@ fn clusters_with_unresolved_names_do_not_delay_others() {
         let patient = Poll { timeout: TIMEOUT, ..often };
         let poller = poller(&server, "test", &["redis"], port(&served, "m1"), patient);
         run(poller, publisher);
+
         for _ in 0..20 {
             timeout(TIMEOUT, results.changed()).await.expect("the next result").unwrap();
             assert_eq!(results.borrow_and_update().as_ref().unwrap().view.count_reachable(), 6);
@@ -195,6 +212,7 @@ fn clusters_with_unresolved_names_do_not_delay_others() {
             assert_eq!(one.unwrap(), 1);
             assert!(web::get(&http, "/metrics").await.text().contains("rediscluster_up{"));
         }
+
         for mut results in publishers {
             let first = timeout(TIMEOUT, results.wait_for(Option::is_some)).await;
             let result = first.expect("a result without any node").unwrap().clone().unwrap();

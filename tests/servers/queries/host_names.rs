@@ -21,10 +21,13 @@ async fn address_is_looked_up_in_the_hosts_file_and_then_in_dns() {
     server.write_hosts("10.0.0.1 first\n");
     server.answer("2.0.0.10.in-addr.arpa", Answer::Names(&["second.example"]));
     server.answer("4.0.0.10.in-addr.arpa", Answer::ServFail);
+
     let mut found = Vec::new();
     for host in 1..=4 {
-        found.push(server.resolver().find_names([10, 0, 0, host].into()).await.map(|names| names.join(" ")));
+        let names = server.resolver().find_names([10, 0, 0, host].into()).await;
+        found.push(names.map(|names| names.join(" ")));
     }
+
     assert_eq!(found, [Some("first"), Some("second.example"), Some(""), None].map(|it| it.map(String::from)));
 }
 
@@ -34,17 +37,21 @@ async fn is_replica_named(server: &DnsServer, skips_name_lookups: bool) -> bool 
     let replica = Address::new("127.0.0.2", node.address().port);
     let simulated = Cluster::healthy(1, 1).at("m1", &node.address()).at("r1", &replica);
     node.set_replies(answers(&simulated.replies()[0]));
+
     server.point("redis.example", "127.0.0.1");
     let mut cluster = config::Cluster {
         seeds: vec![Target::Tcp(Address::new("redis.example", replica.port))],
         ..cluster()
     };
-    (cluster.service.seed_hosts, cluster.service.skips_name_lookups) =
-        (vec!["redis.example".into()], skips_name_lookups);
+    cluster.service.seed_hosts = vec!["redis.example".into()];
+    cluster.service.skips_name_lookups = skips_name_lookups;
+
     let context = PollerContext { resolver: Some(server.resolver()), ..PollerContext::default() };
     let settings = Poll { timeout: Duration::from_secs(20), ..Poll::default() };
     let mut poller = Poller::new(&Arc::new(cluster), settings, History::default(), context);
-    for poll in 0..if skips_name_lookups { 20 } else { 1000 } {
+
+    let polls = if skips_name_lookups { 20 } else { 1000 };
+    for poll in 0..polls {
         let report = render_json([&poller.poll().await].into_iter()).to_string();
         if report.contains(&format!("{replica} (redis-1")) {
             assert!(poll > 3);
@@ -55,6 +62,7 @@ async fn is_replica_named(server: &DnsServer, skips_name_lookups: bool) -> bool 
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
+
     false
 }
 
@@ -64,6 +72,7 @@ async fn name_comes_from_the_service_records_of_the_seed_unless_lookups_are_off(
         let server = DnsServer::start().await;
         server.add_service("redis.example", &["redis-1.redis.example"]);
         server.answer("redis-1.redis.example", Answer::Held(vec![[127, 0, 0, 2].into()]));
+
         assert_eq!(is_replica_named(&server, skips_name_lookups).await, !skips_name_lookups);
         assert_eq!(server.count_lookups("redis-1.redis.example") > 0, !skips_name_lookups);
     }

@@ -91,6 +91,7 @@ async fn next_result(results: &mut watch::Receiver<Option<Arc<PollResult>>>) -> 
 fn polls_continue_while_a_node_does_not_reply_to_the_key_count() {
     let served = serve_empty_cluster();
     served.node("m1").set_fault(Fault::HangAt(COUNT));
+
     runtime().block_on(async {
         let mut results = run(poller(&served, FREQUENT_POLLS, History::default()));
         while counted_slots(&served, "m1").is_empty() {
@@ -99,6 +100,7 @@ fn polls_continue_while_a_node_does_not_reply_to_the_key_count() {
         for _ in 0..20 {
             assert_eq!(next_result(&mut results).await.view.count_reachable(), 6);
         }
+
         assert_eq!(counted_slots(&served, "m1"), [0], "queried for one slot only, once");
     });
 }
@@ -112,6 +114,7 @@ fn interrupted_count_resumes_where_it_stopped() {
         sweep_interval: Duration::from_millis(100),
         ..FREQUENT_POLLS
     };
+
     runtime().block_on(async {
         let mut results = run(poller(&served, sooner, History::default()));
         // Two attempts at the slot that hangs, and complete counts of the other primaries.
@@ -122,10 +125,12 @@ fn interrupted_count_resumes_where_it_stopped() {
         {
             next_result(&mut results).await;
         }
+
         served.node("m1").clear_fault();
         while !counted_slots(&served, "m1").contains(&5460) {
             next_result(&mut results).await;
         }
+
         let queried = counted_slots(&served, "m1");
         let again = queried.iter().filter(|slot| **slot == 0).count();
         assert_eq!(again, 1, "counted from the beginning again: {queried:?}");
@@ -137,38 +142,43 @@ fn count_continues_after_a_reload() {
     let served = serve_empty_cluster();
     served.node("m1").set_fault(Fault::HangAt("CLUSTER COUNTKEYSINSLOT 3000"));
     let limited = Poll { timeout: Duration::from_millis(500), ..FREQUENT_POLLS };
+
     runtime().block_on(async {
         let mut before = poller(&served, limited, History::default());
         before.poll().await;
         before.count_all_keys(TIMEOUT).await;
+
         served.node("m1").clear_fault();
         let mut after = poller(&served, limited, before.into_history());
         after.poll().await;
         after.count_all_keys(TIMEOUT).await;
+
         let queried = counted_slots(&served, "m1");
-        assert_eq!(
-            (queried.iter().filter(|slot| **slot == 0).count(), queried.last()),
-            (1, Some(&5460)),
-            "{queried:?}"
-        );
+        let counts_of_first_slot = queried.iter().filter(|slot| **slot == 0).count();
+        assert_eq!((counts_of_first_slot, queried.last()), (1, Some(&5460)), "{queried:?}");
     });
 }
 
 #[test]
 fn refused_count_is_not_repeated() {
     let mut served = serve_empty_cluster();
-    served.names().iter().for_each(|name| served.node(name).set_fault(Fault::NoPerm(&[COUNT])));
+    for name in &served.names() {
+        served.node(name).set_fault(Fault::NoPerm(&[COUNT]));
+    }
     let often = Poll { sweep_interval: Duration::ZERO, ..FREQUENT_POLLS };
+
     runtime().block_on(async {
         let mut results = run(poller(&served, often, History::default()));
         for _ in 0..20 {
             next_result(&mut results).await;
         }
         let result = next_result(&mut results).await;
+
         let queried = |served: &Served| ["m1", "m2", "m3"].map(|node| counted_slots(served, node).len());
         assert_eq!(queried(&served), [1, 1, 1]);
         let why = unknown_reason(&result).unwrap();
         assert!(why.contains("were not counted: not permitted: NOPERM"), "{why}");
+
         let m1 = served.label("m1");
         let member = result.view.members.iter().find(|member| *member.label == *m1).unwrap();
         let snapshot = member.snapshot.as_ref().unwrap();
@@ -178,6 +188,7 @@ fn refused_count_is_not_repeated() {
             .find(|fared| fared.command == "cluster_countkeysinslot")
             .unwrap();
         assert_eq!(refused.succeeded, Some(false));
+
         // The keys of an open slot are not counted either.
         served.change(|cluster| cluster.open_slot(7, "m1", "m2"));
         for _ in 0..5 {
@@ -191,6 +202,7 @@ fn refused_count_is_not_repeated() {
 fn unfinished_count_is_reported_after_its_time_limit() {
     let served = serve_empty_cluster();
     served.node("m1").set_fault(Fault::Slow(Duration::from_millis(800)));
+
     runtime().block_on(async {
         let mut poller = poller(&served, FREQUENT_POLLS, History::default());
         poller.poll().await;
@@ -200,6 +212,7 @@ fn unfinished_count_is_reported_after_its_time_limit() {
         {
             poller.count_all_keys(Duration::from_secs(3)).await;
         }
+
         let result = poller.poll().await;
         let why = unknown_reason(&result).unwrap();
         let m1 = served.label("m1");
@@ -207,6 +220,7 @@ fn unfinished_count_is_reported_after_its_time_limit() {
             why.contains(&format!("keys of {m1} were not counted: no complete reply within 3000 ms")),
             "{why}"
         );
+
         served.node("m1").clear_fault();
         poller.count_all_keys(TIMEOUT).await;
         assert_eq!(unknown_reason(&poller.poll().await), None);
@@ -217,14 +231,16 @@ fn unfinished_count_is_reported_after_its_time_limit() {
 fn distant_node_is_counted_in_fewer_pipelines() {
     let served = serve_empty_cluster();
     served.node("m1").set_fault(Fault::Slow(Duration::from_millis(500)));
+
     runtime().block_on(async {
         let mut poller = poller(&served, FREQUENT_POLLS, History::default());
         poller.poll().await;
         served.node("m1").new_commands();
         poller.count_all_keys(HOUR).await;
     });
+
     let commands = served.node("m1").new_commands();
     let pipelines = commands.split(|command| !command.starts_with(COUNT)).map(<[_]>::len);
     assert_eq!(pipelines.clone().sum::<usize>(), 5461);
-    assert!(pipelines.max() > Some(256));
+    assert!(pipelines.max().is_some_and(|longest| longest > 256));
 }

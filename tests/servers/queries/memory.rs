@@ -17,6 +17,7 @@ fn peak() -> u64 {
 fn endless_replies_use_less_than_forty_megabytes() {
     let mut alone = Command::new(std::env::current_exe().unwrap());
     alone.args(["--ignored", "--exact", "queries::memory::endless_replies"]);
+
     let output = alone.output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && text.contains("1 passed"), "{text}");
@@ -27,6 +28,7 @@ fn endless_replies_use_less_than_forty_megabytes() {
 async fn endless_replies() {
     let node = FakeNode::healthy().spawn().await;
     TestClient::new(node.target()).query().await;
+
     for fault in [
         Fault::EndlessBulk,
         Fault::LongText,
@@ -39,6 +41,7 @@ async fn endless_replies() {
         let node = FakeNode::healthy().fault(fault).spawn().await;
         let timeout = Duration::from_secs(if fault == Fault::EndlessErrorCodes { 2 } else { 20 });
         let replies = TestClient::with_timeout(cluster(), node.target(), timeout).query().await;
+
         assert_ne!(kind(&replies), "none");
         let grown = peak() - before;
         println!("{fault:?}: {grown} KiB, {}", replies.error.unwrap());

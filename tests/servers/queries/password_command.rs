@@ -61,9 +61,12 @@ async fn runs_again_only_when_a_server_refuses_the_password() {
     std::fs::write(program.path("token"), "old\n").unwrap();
     let node = FakeNode::healthy().password("old").spawn().await;
     let mut client = program.client(&node, TIMEOUT);
+
     assert_eq!(kind(&client.query().await), "none");
+
     node.close_connections();
     assert_eq!(kind(&client.query().await), "none");
+
     // Other nodes of the cluster share the password.
     let mut other = TestClient {
         node: NodeClient::new(node.target(), Arc::clone(&client.connector)),
@@ -74,12 +77,15 @@ async fn runs_again_only_when_a_server_refuses_the_password() {
     std::fs::write(program.path("token"), "new").unwrap();
     node.set_password("new");
     assert_eq!(kind(&client.query().await), "none", "a live connection stays admitted");
+
     // The program does not run more often than every five seconds.
     tokio::time::sleep(Duration::from_millis(5100)).await;
     node.close_connections();
     assert_eq!((kind(&client.query().await), program.runs()), ("none", 2), "within the same query");
+
     node.close_connections();
     assert_eq!((kind(&other.query().await), program.runs()), ("none", 2));
+
     node.set_password("another");
     node.close_connections();
     assert!(auth_error(client.query().await.error).starts_with("WRONGPASS"));
@@ -90,11 +96,13 @@ async fn later_query_uses_password_of_a_slow_program() {
     let program = Program::new("while [ ! -e go ]; do sleep 0.05; done; echo secret");
     let node = FakeNode::healthy().password("secret").spawn().await;
     let mut client = program.client(&node, Duration::from_millis(500));
+
     let failed = client.query_with_cause().await;
     let error = failed.replies.error.unwrap();
     assert!(error.to_string().contains("waiting for password_command"), "{error}");
     assert_eq!(failed.error_cause, Some(ErrorCause::Other), "the node is not the one that hangs");
     assert_eq!(node.connections(), 0);
+
     std::fs::write(program.path("go"), "").unwrap();
     while kind(&client.query().await) != "none" {
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -105,6 +113,7 @@ async fn later_query_uses_password_of_a_slow_program() {
 #[tokio::test]
 async fn errors_hold_standard_error_and_never_the_password() {
     let node = FakeNode::healthy().password("hunter2").spawn().await;
+
     for (script, wanted) in [
         ("echo 'token expired' >&2; exit 3", "exit status: 3: token expired"),
         ("echo hunter2; echo 'got hunter2, cannot save it' >&2; exit 1", "1: got [REDACTED], cannot save it"),
@@ -119,6 +128,7 @@ async fn errors_hold_standard_error_and_never_the_password() {
         assert!(!text.contains("hunter2"), "{text}");
         assert!(!format!("{:?}", client.connector).contains("hunter2"));
     }
+
     let missing = command("/no/such/program", &["--token=hunter2"]);
     let mut client = TestClient::with_timeout(missing, node.target(), TIMEOUT);
     let text = auth_error(client.query().await.error);
@@ -142,10 +152,12 @@ async fn capture_of_a_poll_keeps_the_cause_of_a_slow_program() {
     let mut config = config::load(&sources).unwrap();
     config.poll.timeout = Duration::from_millis(300);
     config.clusters = vec![Cluster { seeds: vec![node.target()], ..command("sleep", &["20"]) }.into()];
+
     for anonymise in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         capture(&config, dir.path(), anonymise).await.unwrap();
         let result = check_captures(&AnalysisSettings::default(), &[dir.path().into()]).unwrap().unwrap();
+
         let [seed] = &result.view.failed_seeds[..] else { panic!("{:?}", result.view.failed_seeds) };
         assert!(seed.error.is_missing_reply(), "{}", seed.error);
         assert_eq!(seed.cause, ErrorCause::Other);

@@ -32,6 +32,15 @@ const MAX_POLLS: usize = NODES.div_ceil(TABLES_PER_POLL);
 /// Number of further nodes per poll that are queried for CLUSTER LINKS.
 const LINKS_PER_POLL: usize = 2;
 
+/// What one poll shows about CLUSTER LINKS.
+#[derive(Debug, PartialEq)]
+struct Links {
+    /// The nodes that the poll has queried for their links.
+    queried: Vec<String>,
+    /// The nodes whose links are known after the poll.
+    known: Vec<String>,
+}
+
 struct PolledCluster {
     cluster: Served,
     poll_loop: Poller,
@@ -49,6 +58,7 @@ impl PolledCluster {
             NODES,
             "the first poll must query all node tables"
         );
+
         watched.take_queried("CLUSTER NODES");
         watched
     }
@@ -56,28 +66,28 @@ impl PolledCluster {
     /// A cluster of this many primaries with a replica each, not polled yet.
     fn new(primaries: u16) -> Self {
         let served = Served::start(Cluster::healthy(primaries, 1));
-        let (host, port) = {
-            let label = served.label("m1");
-            let (host, port) = label.rsplit_once(':').expect("host:port");
-            (host.to_owned(), port.parse().expect("a port"))
-        };
+        let label = served.label("m1");
+        let (host, port) = label.rsplit_once(':').expect("host:port");
+        let seeds = vec![Target::Tcp(Address::new(host, port.parse().expect("a port")))];
+
         let credentials = Credentials {
             password: Some(Secret::Value(Served::password().into())),
             ..Credentials::default()
         };
-        let seeds = vec![Target::Tcp(Address::new(&host, port))];
         let cluster =
             Arc::new(config::Cluster { seeds, credentials, ..crate::common::node_client::cluster() });
+
         // The slow probes go with the first poll and with no other.
         let hour = Duration::from_secs(3600);
         let poll = config::Poll {
             interval: INTERVAL,
-            // Tables that cannot be queried within half of it are left to the next poll.
+            // Tables that cannot be queried within half of the timeout are left to the next poll.
             timeout: Duration::from_secs(600),
             slow_interval: hour,
             sweep_interval: hour,
             ..config::Poll::default()
         };
+
         let poller = Poller::new(&cluster, poll, History::default(), PollerContext::default());
         let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
         Self { cluster: served, poll_loop: poller, runtime }
@@ -102,15 +112,26 @@ impl PolledCluster {
         self.take_queried("CLUSTER NODES").len()
     }
 
-    /// Polls once. Returns the nodes that were queried for their links, and the nodes with known links.
-    fn poll_links(&mut self) -> [Vec<String>; 2] {
+    /// Polls once, and returns what the poll shows about the links.
+    fn poll_links(&mut self) -> Links {
         let result = self.poll();
         let knows_links = |name: &String| {
             self.member(&result, name).snapshot.as_ref().is_some_and(|snapshot| snapshot.bus_links.is_ok())
         };
         let mut names = self.cluster.names();
         names.retain(knows_links);
-        [self.take_queried("CLUSTER LINKS"), names]
+        Links { queried: self.take_queried("CLUSTER LINKS"), known: names }
+    }
+
+    /// Polls until a condition holds for the links. Returns whether it did within as many polls as a large cluster has nodes.
+    fn poll_links_until(&mut self, holds: impl Fn(&Links) -> bool) -> bool {
+        for _ in 0..NODES {
+            let links = self.poll_links();
+            if holds(&links) {
+                return true;
+            }
+        }
+        false
     }
 
     fn member<'a>(&self, result: &'a PollResult, name: &str) -> &'a Member {
@@ -134,9 +155,11 @@ fn replies_are_kept_only_on_request() {
         drop(cluster);
         replies
     };
+
     assert!(
         gathered(false).iter().all(|replies| replies.error.is_none() && replies.command_replies.is_empty())
     );
+
     let has_all = |replies: &Replies| {
         [CommandId::Info, CommandId::ClusterNodes]
             .iter()
@@ -150,9 +173,11 @@ fn stable_cluster_is_queried_for_few_node_tables_per_poll() {
     let mut watched = PolledCluster::start_polled();
     let connections: u64 =
         watched.cluster.names().iter().map(|name| watched.cluster.node(name).connections()).sum();
+
     let mut began = Vec::new();
     for _ in 0..MAX_POLLS {
         let result = watched.poll();
+
         let queried = watched.take_table_queries();
         assert!(
             (TABLES_PER_POLL..=TABLES_PER_POLL + LINKS_PER_POLL).contains(&queried),
@@ -167,10 +192,12 @@ fn stable_cluster_is_queried_for_few_node_tables_per_poll() {
         );
         began.push(result.view.polled_at);
     }
+
     let result = watched.poll();
     let bound = result.view.polled_at.seconds_since(began[0]);
     let age = view_age(result);
     assert!(age > 0.0 && age <= bound, "the oldest table is {age} s old, {MAX_POLLS} polls took {bound} s");
+
     let now: u64 = watched.cluster.names().iter().map(|name| watched.cluster.node(name).connections()).sum();
     let most = (MAX_POLLS + 1) * (TABLES_PER_POLL + LINKS_PER_POLL);
     assert!(now - connections <= most as u64, "other connections than one for each node table");
@@ -179,8 +206,10 @@ fn stable_cluster_is_queried_for_few_node_tables_per_poll() {
 #[test]
 fn change_of_cluster_info_is_detected_in_the_same_poll() {
     let mut watched = PolledCluster::start_polled();
+
     watched.cluster.change(|cluster| cluster.unassign(0..=0));
     let result = watched.poll();
+
     assert_eq!(result.view.coverage.covered.len(), 16383);
     assert_eq!(watched.take_table_queries(), NODES, "CLUSTER INFO changed on all nodes");
     assert_eq!(view_age(result), 0.0);
@@ -189,8 +218,10 @@ fn change_of_cluster_info_is_detected_in_the_same_poll() {
 #[test]
 fn failover_is_detected_in_the_same_poll() {
     let mut watched = PolledCluster::start_polled();
+
     watched.cluster.change(|cluster| cluster.promote("r7"));
     let result = watched.poll();
+
     assert!(watched.member(&result, "r7").is_primary() && !watched.member(&result, "m7").is_primary());
     assert_eq!(result.view.coverage.conflicting.len(), 0);
 }
@@ -198,8 +229,10 @@ fn failover_is_detected_in_the_same_poll() {
 #[test]
 fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
     let mut watched = PolledCluster::start_polled();
+
     // No CLUSTER INFO shows that a replica is flagged PFAIL.
     watched.cluster.change(|cluster| cluster.seen_from("r7", "r9", FailureFlag::Pfail));
+
     let mut polls = 0;
     loop {
         let result = watched.poll();
@@ -211,6 +244,7 @@ fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
         }
         assert!(polls < MAX_POLLS, "not seen in {polls} polls");
     }
+
     let result = watched.poll();
     assert_eq!(watched.member(&result, "r9").flagged_by, 1);
     let queried = watched.take_table_queries();
@@ -218,6 +252,7 @@ fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
         (TABLES_PER_POLL..=TABLES_PER_POLL + LINKS_PER_POLL + 1).contains(&queried),
         "{queried} tables while nothing changes"
     );
+
     watched.cluster.change(|cluster| cluster.seen_from("r7", "r9", FailureFlag::NotFlagged));
     let result = watched.poll();
     assert_eq!(
@@ -230,10 +265,12 @@ fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
 #[test]
 fn failed_node_makes_all_tables_due_only_once() {
     let mut watched = PolledCluster::start_polled();
+
     watched.cluster.change(|cluster| cluster.seen_by_all("r9", FailureFlag::Fail));
     watched.cluster.node("r9").set_fault(Fault::Refuse);
     watched.poll();
     assert!(watched.take_table_queries() >= NODES - 1);
+
     let result = watched.poll();
     assert!(watched.member(&result, "r9").is_failed);
     assert!(watched.take_table_queries() <= TABLES_PER_POLL + LINKS_PER_POLL + 1);
@@ -242,12 +279,15 @@ fn failed_node_makes_all_tables_due_only_once() {
 #[test]
 fn open_slot_is_detected_within_the_time_limit_on_both_ends() {
     let mut watched = PolledCluster::start_polled();
+
     watched.cluster.change(|cluster| cluster.open_slot(0, "m1", "m2"));
     let open = |result: &PollResult, name: &str| !open_slots(result, &watched.cluster.label(name)).is_empty();
+
     let mut results = Vec::new();
     for _ in 0..MAX_POLLS {
         results.push(watched.runtime.block_on(watched.poll_loop.poll()));
     }
+
     let first = results.iter().position(|result| open(result, "m1") || open(result, "m2"));
     let first = first.expect("one end was detected");
     assert!(results[first + 1..].iter().all(|result| open(result, "m1") && open(result, "m2")));
@@ -262,9 +302,18 @@ fn node_that_refuses_cluster_nodes_is_queried_until_it_replies() {
         healthy = Some(cluster.clone());
         cluster.refuse("r7", CommandId::ClusterNodes, refusal)
     });
+
     let reachable = |result: &PollResult| result.view.count_reachable();
-    let seen = (0..MAX_POLLS).find(|_| reachable(&watched.poll()) < NODES);
-    assert!(seen.is_some(), "not seen in {MAX_POLLS} polls");
+    let mut is_seen = false;
+    for _ in 0..MAX_POLLS {
+        let result = watched.poll();
+        if reachable(&result) < NODES {
+            is_seen = true;
+            break;
+        }
+    }
+    assert!(is_seen, "not seen in {MAX_POLLS} polls");
+
     for _ in 0..3 {
         watched.take_queried("CLUSTER NODES");
         let result = watched.poll();
@@ -274,6 +323,7 @@ fn node_that_refuses_cluster_nodes_is_queried_until_it_replies() {
         assert!(refused.info.is_ok(), "its other replies must be kept");
         assert!(watched.take_queried("CLUSTER NODES").contains(&"r7".to_owned()));
     }
+
     watched.cluster.change(|_| healthy.unwrap());
     assert_eq!(reachable(&watched.poll()), NODES);
 }
@@ -291,11 +341,13 @@ const NODES_PER_POLL: usize = 2;
 fn links_are_queried_from_few_nodes_per_poll_and_kept() {
     let mut watched = PolledCluster::new(PRIMARIES_WITH_SCHEDULED_LINKS);
     let nodes = 2 * usize::from(PRIMARIES_WITH_SCHEDULED_LINKS);
+
     let mut told_before: Vec<String> = Vec::new();
     for poll in 0..nodes / NODES_PER_POLL {
-        let [asked, mut knows_links] = watched.poll_links();
+        let Links { queried: asked, known: mut knows_links } = watched.poll_links();
         let most = if poll == 0 { 1 + NODES_PER_POLL } else { NODES_PER_POLL };
         assert!(asked.len() <= most, "poll {poll}: {asked:?}");
+
         let mut all = [told_before, asked].concat();
         all.sort_unstable();
         all.dedup();
@@ -303,8 +355,9 @@ fn links_are_queried_from_few_nodes_per_poll_and_kept() {
         assert_eq!(knows_links, all, "poll {poll}: wanted the links of all nodes queried so far");
         told_before = knows_links;
     }
+
     assert_eq!(told_before.len(), nodes);
-    assert_eq!(watched.poll_links()[0], [""; 0], "queried again before the next slow poll");
+    assert_eq!(watched.poll_links().queried, [""; 0], "queried again before the next slow poll");
 }
 
 #[test]
@@ -313,8 +366,10 @@ fn all_links_are_queried_at_once_in_small_clusters_and_on_request() {
         let PolledCluster { cluster, poll_loop, runtime } = PolledCluster::new(primaries);
         let poll_loop = if all { poll_loop.with_complete_first_poll() } else { poll_loop };
         let mut watched = PolledCluster { cluster, poll_loop, runtime };
-        assert_eq!(watched.poll_links(), [watched.cluster.names(), watched.cluster.names()]);
-        assert_eq!(watched.poll_links(), [vec![], watched.cluster.names()]);
+
+        let names = watched.cluster.names();
+        assert_eq!(watched.poll_links(), Links { queried: names.clone(), known: names.clone() });
+        assert_eq!(watched.poll_links(), Links { queried: vec![], known: names });
     }
 }
 
@@ -322,34 +377,39 @@ fn all_links_are_queried_at_once_in_small_clusters_and_on_request() {
 fn links_are_kept_after_a_reconnect_but_not_after_an_outage_or_restart() {
     let mut watched = PolledCluster::new(PRIMARIES_WITH_SCHEDULED_LINKS);
     let names = watched.cluster.names();
-    assert!((0..NODES).any(|_| watched.poll_links()[1] == names), "the links of all nodes are known");
+    let are_all_known = watched.poll_links_until(|links| links.known == names);
+    assert!(are_all_known, "the links of all nodes are known");
     let but_m3: Vec<String> = names.iter().filter(|name| *name != "m3").cloned().collect();
 
     watched.cluster.node("m3").close_connections();
-    assert_eq!(watched.poll_links(), [vec![], names.clone()]);
+    assert_eq!(watched.poll_links(), Links { queried: vec![], known: names.clone() });
 
     watched.cluster.node("m3").set_fault(Fault::Loading);
-    assert_eq!(watched.poll_links()[1], but_m3);
+    assert_eq!(watched.poll_links().known, but_m3);
+
     watched.cluster.node("m3").clear_fault();
     watched.take_queried("CLUSTER LINKS");
-    assert_eq!(watched.poll_links(), [vec!["m3".to_owned()], names.clone()]);
+    assert_eq!(watched.poll_links(), Links { queried: vec!["m3".to_owned()], known: names.clone() });
 
     watched.cluster.change(|cluster| cluster.info("m3", "run_id", &"e".repeat(40)));
     watched.take_queried("CLUSTER LINKS");
-    assert_eq!(watched.poll_links(), [vec![], but_m3]);
-    assert_eq!(watched.poll_links(), [vec!["m3".to_owned()], names]);
+    assert_eq!(watched.poll_links(), Links { queried: vec![], known: but_m3 });
+    assert_eq!(watched.poll_links(), Links { queried: vec!["m3".to_owned()], known: names });
 }
 
 #[test]
 fn links_with_changed_memory_are_queried_in_the_next_poll() {
     for primaries in [PRIMARIES_WITH_SCHEDULED_LINKS, PRIMARIES] {
         let mut watched = PolledCluster::new(primaries);
-        assert!((0..NODES).any(|_| watched.poll_links()[1].contains(&"m7".to_owned())));
+        let is_known = watched.poll_links_until(|links| links.known.contains(&"m7".to_owned()));
+        assert!(is_known);
+
         watched.cluster.change(|cluster| cluster.info("m7", "mem_cluster_links", "9000000"));
         watched.poll();
         watched.take_queried("CLUSTER LINKS");
-        assert!(watched.poll_links()[0].contains(&"m7".to_owned()));
-        assert!(!watched.poll_links()[0].contains(&"m7".to_owned()));
+
+        assert!(watched.poll_links().queried.contains(&"m7".to_owned()));
+        assert!(!watched.poll_links().queried.contains(&"m7".to_owned()));
     }
 }
 
@@ -359,16 +419,15 @@ fn clients_are_not_listed_above_ten_thousand_connections() {
     watched.poll();
     watched.cluster.change(|mut cluster| {
         for (name, clients) in [("r1", "10000"), ("r2", "10001")] {
-            cluster = cluster.info(name, "connected_clients", clients).info(
-                name,
-                "errorstat_MOVED",
-                "count=1000000",
-            );
+            cluster = cluster.info(name, "connected_clients", clients);
+            cluster = cluster.info(name, "errorstat_MOVED", "count=1000000");
         }
         cluster
     });
-    // The shortest time that a rate covers.
+
+    // This is the shortest time that a rate covers.
     std::thread::sleep(Duration::from_secs(3));
     watched.runtime.block_on(watched.poll_loop.poll_and_name_clients());
+
     assert_eq!(watched.take_queried("CLIENT LIST TYPE normal"), ["r1"]);
 }

@@ -63,13 +63,16 @@ async fn healthy_clusters_have_no_findings_and_growing_counters() {
     let fleet = Fleet::start(CLUSTERS, 0).unwrap();
     for cluster in 0..CLUSTERS.clusters {
         let mut poller = poller(&fleet, cluster);
+
         let first = poller.poll().await;
         assert_eq!(first.view.members.len(), CLUSTERS.nodes());
         assert_eq!(first.view.count_reachable(), CLUSTERS.nodes());
         assert_eq!(first.view.node_tables.len(), 1);
+
         poller.count_all_keys(Duration::from_secs(60)).await;
         let second = poller.poll().await;
         assert_eq!(findings(&second), Vec::<String>::new());
+
         // Rates may need more time between two polls.
         let unknown = unknown_checks(&second);
         let with_rates = [
@@ -83,6 +86,7 @@ async fn healthy_clusters_have_no_findings_and_growing_counters() {
             "node_stalled",
         ];
         assert!(unknown.iter().all(|check| with_rates.contains(check)), "{unknown:?}");
+
         let commands = |result: &PollResult| {
             let info = result.view.members[0].snapshot.as_ref().unwrap().info.clone().unwrap();
             info.text("total_commands_processed").unwrap().parse::<u64>().unwrap()
@@ -90,6 +94,7 @@ async fn healthy_clusters_have_no_findings_and_growing_counters() {
         assert!(commands(&second) > commands(&first));
         assert!(second.history.replication_lags.iter().flatten().count() > 0, "replicas have a lag");
     }
+
     assert!(fleet.heard_by_all().tables >= 4 * CLUSTERS.nodes() as u64);
 }
 
@@ -99,6 +104,7 @@ async fn deviation_shows_on_one_node_only() {
     let mut poller = poller(&fleet, 0);
     let slots = Some(3277);
     let size = CLUSTERS.nodes() as u64;
+
     for (act, known, suspected) in [
         (Deviation::Suspects(1), size, slots),
         (Deviation::Suspects(6), size, Some(0)),
@@ -108,19 +114,24 @@ async fn deviation_shows_on_one_node_only() {
         poller.poll().await;
         fleet.deviate(4, act);
         let result = poller.poll().await;
+
         assert_eq!(result.view.node_tables.len(), 2, "{act:?}");
         assert_eq!(result.view.node_tables[1].reported_by.len(), 1, "{act:?}");
         assert_eq!(cluster_info_counts(&result, &fleet, 4), (known, suspected), "{act:?}");
         assert_eq!(cluster_info_counts(&result, &fleet, 3), (size, Some(0)), "{act:?}");
+
         fleet.deviate(4, Deviation::None);
     }
+
     fleet.deviate(7, Deviation::Promoted);
     let result = poller.poll().await;
     assert_eq!(result.view.node_tables.len(), 2);
     assert_eq!(cluster_info_counts(&result, &fleet, 7), (size, Some(0)));
     assert!(!findings(&result).is_empty());
+
     fleet.deviate(7, Deviation::Silent);
     assert_eq!(poller.poll().await.view.count_reachable(), CLUSTERS.nodes() - 1);
+
     fleet.deviate(7, Deviation::None);
     let before = fleet.heard(7);
     assert_eq!(poller.poll().await.view.count_reachable(), CLUSTERS.nodes());
@@ -133,6 +144,7 @@ async fn split_brain_in_a_large_cluster_is_confirmed_by_new_tables_and_then_kept
     let fleet = Fleet::start(Shape { clusters: 1, primaries: 101, replicas: 1 }, 0).unwrap();
     let mut poller = poller_with_timeout(&fleet, 0, Duration::from_secs(600));
     poller.poll().await;
+
     fleet.deviate(150, Deviation::Promoted);
     let mut polls = Vec::new();
     for _ in 0..5 {
@@ -140,6 +152,7 @@ async fn split_brain_in_a_large_cluster_is_confirmed_by_new_tables_and_then_kept
         let is_open = findings(&poller.poll().await).iter().any(|it| it.starts_with("split_brain"));
         polls.push((is_open, fleet.heard(49).tables > before));
     }
+
     assert_eq!(polls[..2], [(false, true), (true, true)]);
     assert!(polls[2..].iter().all(|(is_open, _)| *is_open) && polls.contains(&(true, false)), "{polls:?}");
 }
@@ -149,11 +162,17 @@ async fn all_tables_are_read_again_although_no_poll_has_time_for_all() {
     let fleet = Fleet::start(Shape { clusters: 1, primaries: 101, replicas: 1 }, 0).unwrap();
     let mut poller = poller_with_timeout(&fleet, 0, Duration::from_secs(6));
     poller.poll().await;
-    (1..202).for_each(|node| fleet.deviate(node, Deviation::SuspectsSlowly(0, Duration::from_millis(300))));
+
+    for node in 1..202 {
+        fleet.deviate(node, Deviation::SuspectsSlowly(0, Duration::from_millis(300)));
+    }
+
     let mut flags = Vec::new();
     while flags.last() != Some(&201) {
         assert!(flags.len() < 20, "{flags:?}");
-        flags.extend(poller.poll().await.view.members.iter().map(|node| node.flagged_by).max());
+        let result = poller.poll().await;
+        flags.extend(result.view.members.iter().map(|node| node.flagged_by).max());
     }
+
     assert!(flags.len() > 1);
 }

@@ -24,7 +24,7 @@ impl Authority {
         self.server_with(self.issue("server", name), mutual)
     }
 
-    /// The same with these files.
+    /// A server with the certificate and key in these files. With `mutual`, clients must present a certificate of this authority.
     pub(super) fn server_with(
         &self,
         (cert_file, key_file): (PathBuf, PathBuf),
@@ -43,6 +43,7 @@ impl Authority {
         } else {
             builder.with_no_client_auth()
         };
+
         let certificate = rustls::pki_types::CertificateDer::from_pem_file(cert_file).unwrap();
         builder.with_single_cert(vec![certificate], PrivateKeyDer::from_pem_file(key_file).unwrap()).unwrap()
     }
@@ -71,6 +72,7 @@ async fn queries_server_of_trusted_authority() {
     let authority = Authority::new();
     let node = FakeNode::healthy().tls(authority.server("127.0.0.1", false)).spawn().await;
     let mut client = client(authority.trusted(), &node);
+
     // The replies to CLUSTER LINKS, CONFIG GET and INFO commandstats are only returned once: their parsed form is kept.
     for answers in [16, 13, 13] {
         let replies = client.query().await;
@@ -79,13 +81,16 @@ async fn queries_server_of_trusted_authority() {
         let end = replies.certificate_expiry.server.map(WallTime::as_seconds);
         assert_eq!((end, replies.certificate_expiry.exporter), (Some(67_090_118_400.0), None));
     }
+
     assert_eq!(node.connections(), 1);
 }
 
 #[tokio::test]
 async fn refuses_server_of_another_authority() {
-    let (ours, theirs) = (Authority::new(), Authority::new());
+    let ours = Authority::new();
+    let theirs = Authority::new();
     let node = FakeNode::healthy().tls(theirs.server("127.0.0.1", false)).spawn().await;
+
     let text = tls_failure(ours.trusted(), &node).await;
     assert!(text.contains("certificate"), "{text}");
     assert!(node.commands().is_empty());
@@ -98,6 +103,7 @@ async fn refuses_server_of_another_authority() {
 async fn accepts_certificate_for_configured_server_name() {
     let authority = Authority::new();
     let node = FakeNode::healthy().tls(authority.server("orders.example", false)).spawn().await;
+
     let text = tls_failure(authority.trusted(), &node).await;
     assert!(text.contains("not valid for name"), "{text}");
 
@@ -114,6 +120,7 @@ async fn accepts_host_name_of_seed_for_node_with_an_address() {
         let cluster = Cluster { tls: Some(tls), seeds, ..cluster() };
         TestClient::with_timeout(cluster, node.target(), std::time::Duration::from_secs(10))
     };
+
     let seeds = ["10.0.0.1", "orders.example"];
     assert_eq!(kind(&with_seeds(authority.trusted(), &seeds).query().await), "none");
 
@@ -130,6 +137,7 @@ async fn accepts_host_name_of_seed_for_node_with_an_address() {
             "{failure:?}"
         );
     }
+
     // Nor is a certificate accepted that another authority has signed for the name of the seed.
     let failure = with_seeds(Authority::new().trusted(), &seeds).query().await.error;
     assert!(matches!(&failure, Some(QueryError::Tls(_))), "{failure:?}");
@@ -142,6 +150,7 @@ async fn requires_the_name_of_a_node_with_a_host_name() {
     let target = Target::Tcp(Address::new("localhost", node.address().port));
     let seeds = vec![Target::Tcp(Address::new("orders.example", 6379))];
     let cluster = Cluster { tls: Some(authority.trusted()), seeds, ..cluster() };
+
     let failure =
         TestClient::with_timeout(cluster, target, std::time::Duration::from_secs(10)).query().await.error;
     assert!(
@@ -170,10 +179,12 @@ async fn presents_client_certificate() {
 
 #[tokio::test]
 async fn reads_changed_files_again() {
-    let (old, new) = (Authority::new(), Authority::new());
+    let old = Authority::new();
+    let new = Authority::new();
     let node = FakeNode::healthy().tls(new.server("127.0.0.1", false)).spawn().await;
     let mut client = client(old.trusted(), &node);
     assert_eq!(kind(&client.query().await), "tls");
+
     // The new bundle holds both, as during a rotation. Its length differs even if the modification time does not.
     let both = [old.path("ca.pem"), new.path("ca.pem")].map(|file| std::fs::read_to_string(file).unwrap());
     std::fs::write(old.path("ca.pem"), both.concat()).unwrap();
@@ -189,11 +200,8 @@ async fn names_unreadable_files() {
 
     let empty = authority.path("empty.pem");
     std::fs::write(&empty, "no certificate").unwrap();
-    assert!(
-        tls_failure(Tls { ca_file: Some(empty), ..Tls::default() }, &node)
-            .await
-            .ends_with("holds no certificate")
-    );
+    let text = tls_failure(Tls { ca_file: Some(empty), ..Tls::default() }, &node).await;
+    assert!(text.ends_with("holds no certificate"));
 
     let (cert_file, _) = authority.issue("client", "exporter");
     let (_, key_file) = authority.issue("other", "exporter");
@@ -220,7 +228,8 @@ async fn serve_both(listener: TcpListener, tls: &FakeNode, plain: &FakeNode) {
 
 #[tokio::test]
 async fn untrusted_certificate_is_no_reason_for_plain_text() {
-    let (authority, other) = (Authority::new(), Authority::new());
+    let authority = Authority::new();
+    let other = Authority::new();
     let untrusted = FakeNode::healthy().tls(other.server("127.0.0.1", false)).spawn().await;
     let plain = FakeNode::healthy().spawn().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -228,6 +237,7 @@ async fn untrusted_certificate_is_no_reason_for_plain_text() {
     let tls = Some(Tls { is_ambiguous: true, ..authority.trusted() });
     let mut client =
         TestClient::with_timeout(Cluster { tls, ..cluster() }, target, std::time::Duration::from_secs(10));
+
     tokio::select! {
         () = serve_both(listener, &untrusted, &plain) => panic!("the server ended"),
         replies = client.query() => assert_eq!((kind(&replies), plain.connections()), ("tls", 0)),
@@ -239,6 +249,7 @@ async fn ambiguous_tls_falls_back_with_a_server_that_refuses_pings() {
     let node = FakeNode::healthy().set_reply("PING", Reply::error("MISCONF cannot save")).spawn().await;
     let authority = Authority::new();
     let tls = Tls { is_ambiguous: true, ..authority.trusted() };
+
     assert_eq!(client(tls, &node).query().await.error, None);
 }
 
