@@ -16,14 +16,17 @@ fn address_map_makes_nodes_behind_nat_reachable() {
     if !available(&server()) {
         return;
     }
+
     // At these addresses nodes reach each other's bus through relays. Clients cannot connect: no other port is open
     // there.
     const INSIDE: &str = "127.0.0.77";
     if !has_loopback(INSIDE) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
-    let (mut relays, mut announced) = (Vec::new(), Vec::new());
+    let mut relays = Vec::new();
+    let mut announced = Vec::new();
     for node in cluster.nodes() {
         let config = cluster.cli(node, &["CONFIG", "GET", "cluster-port"]);
         let bus: u16 = config.lines().nth(1).expect("a value").parse().expect("a port");
@@ -31,6 +34,7 @@ fn address_map_makes_nodes_behind_nat_reachable() {
         let (_, outside) = host_and_port(node);
         let inside_bus = relay.local_addr().expect("address").port().to_string();
         relays.push(Relay::new(relay, &format!("127.0.0.1:{bus}")));
+
         let inside = outside + 30_000;
         // All at once: peers that learn only the bus port would lose the node.
         let command = format!(
@@ -39,6 +43,7 @@ fn address_map_makes_nodes_behind_nat_reachable() {
         assert_eq!(cluster.cli(node, &command.split(' ').collect::<Vec<_>>()), "OK");
         announced.push(format!("{INSIDE}:{inside}"));
     }
+
     await_that("every node has the new addresses of the others", || {
         cluster.nodes().iter().all(|viewer| {
             let nodes = cluster.cli(viewer, &["CLUSTER", "NODES"]);
@@ -46,6 +51,7 @@ fn address_map_makes_nodes_behind_nat_reachable() {
             connected == 3 && announced.iter().all(|address| nodes.contains(&format!(" {address}@")))
         })
     });
+
     let map: Vec<_> =
         announced.iter().zip(cluster.nodes()).map(|(a, b)| format!("\"{a}\": \"{b}\"")).collect();
     let yaml = |map: &str| {
@@ -89,6 +95,7 @@ fn announced_host_names_are_used_and_shown() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).conf("cluster-announce-hostname localhost").boot();
     let yaml = |prefer: bool| {
         let seed = cluster.primary(2);
@@ -99,6 +106,7 @@ fn announced_host_names_are_used_and_shown() {
             cluster.cli(node, &["CLUSTER", "NODES"]).lines().all(|line| line.contains(",localhost"))
         })
     });
+
     let exporter = Exporter::with_file(&yaml(true));
     let samples =
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
@@ -124,12 +132,16 @@ fn announced_host_names_are_used_and_shown() {
 fn assert_found_through(cluster: &Cluster, relay: &Relay) {
     let exporter = Exporter::start(&[&relay.address]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
+
     await_that(&format!("no connection uses {} any more", relay.address), || relay.open() == 0);
-    // Also one through the relay.
+    // One of the seven connections so far went through the relay.
     let before = exporter.settled(7);
-    let (taken, connections) = (relay.taken(), cluster.list_poll_connections());
+    let taken = relay.taken();
+    let connections = cluster.list_poll_connections();
+
     exporter.fresh();
     let samples = exporter.fresh();
+
     assert_eq!(relay.taken(), taken, "the relay was used again");
     for samples in [&before, &samples] {
         assert_eq!(samples.value("rediscluster_nodes_known", &[]), 3.0);
@@ -147,6 +159,7 @@ fn load_balancer_as_seed_is_not_used_once_the_nodes_reply() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     // One relay sorts before all nodes, the other after them: the order of queries must not matter.
     for low in [true, false] {

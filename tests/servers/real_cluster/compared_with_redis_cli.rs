@@ -67,6 +67,7 @@ fn start_used_cluster() -> (Cluster, Exporter) {
     for node in &cluster.nodes()[1..3] {
         assert!(cluster.cli(node, &["GET", "{06S}1"]).starts_with("MOVED 0 "));
     }
+
     cluster.all(&["CONFIG", "SET", "maxmemory", "104857600"]);
     let exporter = Exporter::start(&[cluster.primary(0)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
@@ -88,8 +89,10 @@ fn cluster_metrics_are_those_of_a_healthy_cluster() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = start_used_cluster();
     let samples = exporter.fresh();
+
     for (row, wanted) in HEALTHY {
         let (name, value) = row.trim_end_matches('}').split_once('{').unwrap_or((row, ""));
         let label = [("rediscluster_slots_uncovered", "reason"), ("rediscluster_slots_open", "mechanism")];
@@ -101,6 +104,7 @@ fn cluster_metrics_are_those_of_a_healthy_cluster() {
         }
         assert_eq!(samples.value(name, &labels), wanted, "{row}");
     }
+
     let epoch = cluster.number(cluster.primary(0), &["CLUSTER", "INFO"], "cluster_current_epoch");
     assert_eq!(samples.value("rediscluster_current_epoch", &[]), epoch);
     let took = samples.value("rediscluster_poll_duration_seconds", &[]);
@@ -108,6 +112,7 @@ fn cluster_metrics_are_those_of_a_healthy_cluster() {
     for name in ["rediscluster_failovers_total", "rediscluster_topology_changes_total"] {
         assert_eq!(samples.kind(name), Some("counter"), "{name}");
     }
+
     // The manual gives 1,518. A busy machine adds series for stalls, slow commands and their findings.
     assert!(samples.series() < 1600, "{} series for six nodes", samples.series());
 }
@@ -117,14 +122,17 @@ fn node_metrics_have_the_identity_of_each_node() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = start_used_cluster();
     let samples = exporter.fresh();
+
     for (at, node) in cluster.nodes().iter().enumerate() {
         let own = [("redis_cluster", CLUSTER), ("redis_node", node.as_str())];
         let myself = cluster.myself(node);
         let label = |name| samples.label("rediscluster_node_info", &own, name);
         assert_eq!(label("node_id"), myself[0]);
         assert_eq!(label("role"), if at < 3 { "primary" } else { "replica" });
+
         let info = cluster.cli(node, &["INFO", "server"]);
         let version = |field| crate::common::real_servers::field(&info, field);
         let is_valkey = version("valkey_version").is_some();
@@ -149,6 +157,7 @@ fn node_metrics_have_the_identity_of_each_node() {
         assert_eq!(samples.value("rediscluster_node_config_epoch", &own), epoch);
         let response = samples.value("rediscluster_node_response_seconds", &own);
         assert!(response > 0.0 && response < 0.4, "{node} replied in {response} s");
+
         for command in
             ["ping", "info", "cluster_info", "cluster_nodes", "config_get", "cluster_links", "time"]
         {
@@ -156,6 +165,7 @@ fn node_metrics_have_the_identity_of_each_node() {
             assert_eq!(samples.value("rediscluster_node_probe_up", &labels), 1.0, "{labels:?}");
         }
     }
+
     let shards: std::collections::BTreeSet<_> =
         samples.all("rediscluster_node_info", &[]).map(|(labels, _)| labels["redis_shard"].clone()).collect();
     assert_eq!(shards.len(), 3);
@@ -172,6 +182,7 @@ fn node_metrics_are_equal_to_the_output_of_redis_cli() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = start_used_cluster();
     let read_all = |rows: &[(&str, &[&str], &str)]| -> Vec<Vec<f64>> {
         let of = |node: &String| rows.iter().map(|row| number(&cluster, node, row.1, row.2)).collect();
@@ -179,14 +190,20 @@ fn node_metrics_are_equal_to_the_output_of_redis_cli() {
     };
     let wavering: Vec<_> =
         FLUCTUATING.iter().map(|(metric, field)| (*metric, &["INFO", "memory"][..], *field)).collect();
-    let read = || (read_all(&GROWING), read_all(&wavering));
+    let read = || Reading { growing: read_all(&GROWING), fluctuating: read_all(&wavering) };
     let measure = || (read(), exporter.fresh(), read());
     let deviation = |(before, samples, after): &(Reading, Samples, Reading)| {
-        find_deviation(&cluster, &before.1, samples, &after.1)
+        find_deviation(&cluster, &before.fluctuating, samples, &after.fluctuating)
     };
+
     // The memory of a bus packet may be counted at one moment and not at the next: measure several times.
-    let stable = (0..4).map(|_| measure()).find(|measured| deviation(measured).is_none());
-    let measured = stable.unwrap_or_else(measure);
+    let mut measured = measure();
+    for _ in 0..4 {
+        if deviation(&measured).is_none() {
+            break;
+        }
+        measured = measure();
+    }
     assert_eq!(deviation(&measured), None);
     let (before, samples, after) = measured;
 
@@ -199,11 +216,14 @@ fn node_metrics_are_equal_to_the_output_of_redis_cli() {
                 "{metric} of {node}"
             );
         }
+
         for (row, (metric, ..)) in GROWING.iter().enumerate() {
-            let (low, high) = (before.0[at][row], after.0[at][row]);
+            let low = before.growing[at][row];
+            let high = after.growing[at][row];
             let value = samples.value(metric, &own);
             assert!(low <= value && value <= high, "{metric} of {node}: {value} is not within {low}..{high}");
         }
+
         assert_eq!(samples.value("rediscluster_node_memory_limit_bytes", &own), 104_857_600.0);
         let partial = number(&cluster, node, &["INFO", "stats"], "sync_partial_ok")
             + number(&cluster, node, &["INFO", "stats"], "sync_partial_err");
@@ -212,8 +232,11 @@ fn node_metrics_are_equal_to_the_output_of_redis_cli() {
     }
 }
 
-/// The growing and the fluctuating values of each node, from `redis-cli`.
-type Reading = (Vec<Vec<f64>>, Vec<Vec<f64>>);
+/// The values that `redis-cli` shows at one moment, by node and then by row of [`GROWING`] or [`FLUCTUATING`].
+struct Reading {
+    growing: Vec<Vec<f64>>,
+    fluctuating: Vec<Vec<f64>>,
+}
 
 /// The first value that is not near the readings before and after it.
 fn find_deviation(
@@ -224,9 +247,12 @@ fn find_deviation(
 ) -> Option<String> {
     for (at, node) in cluster.nodes().iter().enumerate() {
         for (row, (metric, _)) in FLUCTUATING.iter().enumerate() {
-            let (one, other) = (before[at][row], after[at][row]);
-            let (low, high) = (one.min(other), one.max(other));
-            let (value, slack) = (samples.value(metric, &[("redis_node", node)]), 0.25 * high.abs());
+            let one = before[at][row];
+            let other = after[at][row];
+            let low = one.min(other);
+            let high = one.max(other);
+            let value = samples.value(metric, &[("redis_node", node)]);
+            let slack = 0.25 * high.abs();
             if value < low - slack || value > high + slack {
                 return Some(format!("{metric} of {node}: {value} is not near {low}..{high}"));
             }
@@ -255,12 +281,15 @@ fn bus_messages_and_errors_are_counted_by_type() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = start_used_cluster();
     let read_all =
         || -> Vec<_> { cluster.nodes().iter().map(|node| bus_message_counts(&cluster, node)).collect() };
+
     let before = read_all();
     let samples = exporter.fresh();
     let after = read_all();
+
     for (at, node) in cluster.nodes().iter().enumerate() {
         assert!(!before[at].is_empty(), "{node} has sent nothing");
         for (kind, direction, low) in &before[at] {
@@ -274,6 +303,7 @@ fn bus_messages_and_errors_are_counted_by_type() {
             );
         }
     }
+
     for node in &cluster.nodes()[1..3] {
         let labels = [("redis_node", node.as_str()), ("error", "MOVED")];
         assert_eq!(samples.value("rediscluster_node_errors_total", &labels), 1.0);

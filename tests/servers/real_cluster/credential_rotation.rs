@@ -50,7 +50,9 @@ impl TlsCluster {
 
     /// Makes the nodes reload their certificate, key and authorities.
     fn reload_node_certificates(&self) {
-        let (ca, certificate, key) = (self.path("trust.pem"), self.path("node.pem"), self.path("node.key"));
+        let ca = self.path("trust.pem");
+        let certificate = self.path("node.pem");
+        let key = self.path("node.key");
         self.cluster.all(&[
             "CONFIG",
             "SET",
@@ -76,21 +78,31 @@ impl TlsCluster {
         let count = |family: &str| self.exporter.scrape().sum(family, &[]);
         let connects = "rediscluster_exporter_connects_total";
         let errors = "rediscluster_exporter_ask_errors_total";
-        let before = (count(connects), count(errors));
+        let connects_before = count(connects);
+        let errors_before = count(errors);
+
         for node in self.cluster.nodes() {
             self.cluster.cli(node, &["CLIENT", "KILL", "TYPE", "normal"]);
         }
+
         self.exporter.until(&format!("new connections, {what}"), |samples| {
-            samples.sum(connects, &[]) >= before.0 + nodes
+            samples.sum(connects, &[]) >= connects_before + nodes
                 && samples.find("rediscluster_nodes_reachable", &[]) == Some(nodes)
         });
-        let missed = count(errors) - before.1;
+
+        let missed = count(errors) - errors_before;
         assert!(missed <= nodes, "{what}: {missed} failures of {nodes} nodes\n{}", self.exporter.log());
+
         for _ in 0..3 {
             let samples = self.exporter.fresh();
             assert_eq!(samples.value("rediscluster_nodes_reachable", &[]), nodes, "{what}");
         }
-        assert_eq!(count(errors) - before.1, missed, "{what}: failures continue\n{}", self.exporter.log());
+        assert_eq!(
+            count(errors) - errors_before,
+            missed,
+            "{what}: failures continue\n{}",
+            self.exporter.log()
+        );
     }
 }
 
@@ -99,15 +111,22 @@ fn certificates_and_password_are_rotated_without_failed_polls() {
     if !available(&server()) {
         return;
     }
-    let (home, next) = (Authority::new(), Authority::new());
+
+    let home = Authority::new();
+    let next = Authority::new();
     home.issue("node", NAME);
     home.issue("client", "monitor");
+
     let path = |file: &str| home.path(file).display().to_string();
-    let (old, new) = (read(&home.path("ca.pem")), read(&next.path("ca.pem")));
+    let old = read(&home.path("ca.pem"));
+    let new = read(&next.path("ca.pem"));
     replace_file(&home.path("trust.pem"), &old);
     replace_file(&home.path("password"), "first\n");
-    let (trust, certificate, key) = (path("trust.pem"), path("client.pem"), path("client.key"));
+    let trust = path("trust.pem");
+    let certificate = path("client.pem");
+    let key = path("client.key");
     let options = format!("--tls --cacert {trust} --cert {certificate} --key {key} --sni {NAME}");
+
     let cluster = Cluster::of(3, 1)
         .conf("port 0")
         .conf("tls-port {port}")
@@ -119,6 +138,7 @@ fn certificates_and_password_are_rotated_without_failed_polls() {
         .cli_options(&options)
         .boot();
     cluster.all(&[&["ACL", "SETUSER", "monitor", "on", ">first"], &RIGHTS[..]].concat());
+
     let exporter = Exporter::with_file(&format!(
         "clusters: [{{name: {CLUSTER}, seeds: [\"rediss://{}\"], username: monitor, password_file: {}, \
          tls: {{ca_file: {trust}, cert_file: {certificate}, key_file: {key}, server_name: {NAME}}}}}]",
@@ -133,11 +153,14 @@ fn certificates_and_password_are_rotated_without_failed_polls() {
     replace_file(&scenario.files.path("trust.pem"), &format!("{old}{new}"));
     scenario.reload_node_certificates();
     scenario.assert_reconnects("with two authorities");
+
     scenario.replace_certificate(&next, "node", NAME);
     scenario.reload_node_certificates();
     scenario.assert_reconnects("with new certificates of the nodes");
+
     scenario.replace_certificate(&next, "client", "monitor");
     scenario.assert_reconnects("with a new client certificate");
+
     replace_file(&scenario.files.path("trust.pem"), &new);
     scenario.reload_node_certificates();
     scenario.assert_reconnects("without the old authority");
@@ -146,8 +169,10 @@ fn certificates_and_password_are_rotated_without_failed_polls() {
     scenario.cluster.all(&["ACL", "SETUSER", "monitor", ">second"]);
     replace_file(&scenario.files.path("password"), "second\n");
     scenario.assert_reconnects("with two passwords");
+
     scenario.cluster.all(&["ACL", "SETUSER", "monitor", "<first"]);
     scenario.assert_reconnects("with only the new password");
+
     let log = scenario.exporter.log();
     assert!(!log.contains("first") && !log.contains("second"), "the log contains a password:\n{log}");
 }

@@ -20,8 +20,17 @@ pub(super) fn create_user(cluster: &Cluster, has_config_get: bool) {
     let text = run(&["access"]).1.replace(">PASSWORD", ">pw");
     let lines = text.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor on"));
     let lines = lines.filter(|line| line.contains("+config|get") == has_config_get);
-    let mut commands = lines.map(|line| line.split(' ').collect::<Vec<_>>());
-    cluster.all(&commands.find(|words| cluster.cli(cluster.primary(0), words) == "OK").unwrap());
+
+    let mut accepted = None;
+    for line in lines {
+        let words: Vec<_> = line.split(' ').collect();
+        let reply = cluster.cli(cluster.primary(0), &words);
+        if reply == "OK" {
+            accepted = Some(words);
+            break;
+        }
+    }
+    cluster.all(&accepted.unwrap());
 }
 
 pub(super) fn seed(cluster: &Cluster) -> String {
@@ -39,6 +48,7 @@ fn only_the_user_with_config_get_reads_passwords() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(1, 0).password(PASSWORD).boot();
     let reads_passwords = || {
         ["requirepass", "masterauth"].map(|name| {
@@ -46,10 +56,13 @@ fn only_the_user_with_config_get_reads_passwords() {
                 .contains(PASSWORD)
         })
     };
+
     create_user(&cluster, true);
     assert_eq!(reads_passwords(), [true; 2]);
+
     create_user(&cluster, false);
     assert_eq!(reads_passwords(), [false; 2]);
+
     create_user(&cluster, true);
     cluster.all(&["ACL", "SETUSER", "monitor", "-config"]);
     assert_eq!(reads_passwords(), [false; 2]);
@@ -60,9 +73,11 @@ fn check_is_ok_and_still_finds_what_info_shows() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).password(PASSWORD).boot();
     create_user(&cluster, false);
     set(&cluster, cluster.replica(0), "cluster-require-full-coverage", "no");
+
     let (code, report) = check(&cluster);
     assert_eq!(code, Some(0), "{report:#}");
     assert!(report["unknown"].to_string().contains("config_drift"), "{report:#}");
@@ -79,23 +94,28 @@ fn no_alert_is_pending_and_each_node_refuses_once() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
+
     let cluster = Cluster::of(3, 1).password(PASSWORD).boot();
     create_user(&cluster, false);
     let clusters = format!("clusters: [{{name: e2e, seeds: ['{}']}}]", seed(&cluster));
     let exporter =
         Exporter::with_file(&format!("poll: {{slow_interval: 1s, sweep_interval: 2s}}\n{clusters}"));
+
     let health = include_str!("../../../alerts/health.rules.yml").replace("interval: ", "interval: 1s # ");
     let (_, own) = include_str!("../../../alerts/exporter.rules.yml").split_once("\ngroups:\n").unwrap();
     let prometheus = Prometheus::with_rules(&[("exporter", &exporter.address)], &format!("{health}{own}"));
+
     await_that("Prometheus has 15 scrapes", || {
         prometheus.is_one("count_over_time(rediscluster_up[5m]) >= bool 15")
     });
     // An alert that is not even pending never fires. One about rare scrapes is pending for the first nine.
     await_that("no alert is pending", || prometheus.is_one("absent(ALERTS)"));
     assert!(prometheus.is_one("max(max_over_time(ALERTS[5m]))"), "the rules are evaluated");
+
     let samples = exporter.fresh();
     assert_eq!(samples.sum("rediscluster_check_firing", &[]), 0.0);
     assert_eq!(samples.value("rediscluster_check_unknown", &[("check", "config_risky")]), 1.0);
+
     for node in cluster.nodes() {
         let log = cluster.cli(node, &["ACL", "LOG"]);
         let lines: Vec<&str> = log.lines().collect();

@@ -16,13 +16,8 @@ fn list_findings(exporter: &Exporter) -> Vec<String> {
     let findings = report["clusters"][0]["findings"].as_array().unwrap().iter();
     let lines =
         findings.map(|it| format!("{}: {}", it["check"].as_str().unwrap(), it["summary"].as_str().unwrap()));
-    lines
-        .filter(|line| {
-            ["commands_refused", "requests_failing", "client_errors"]
-                .iter()
-                .any(|code| line.starts_with(code))
-        })
-        .collect()
+    let codes = ["commands_refused", "requests_failing", "client_errors"];
+    lines.filter(|line| codes.iter().any(|code| line.starts_with(code))).collect()
 }
 
 /// The tags `b`, `c` and `a` are on the first, second and third primary.
@@ -31,12 +26,14 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let [locked, without_function, healthy] = [0, 1, 2].map(|shard| cluster.primary(shard));
     cluster.all(&["ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all"]);
     for node in cluster.nodes() {
         assert_eq!(cluster.cli(node, &["FUNCTION", "LOAD", LIBRARY]), "app");
     }
+
     let _clients = [
         Application::start(&format!("app:secret@{locked}"), &[&["GET", "b"]]),
         Application::start(
@@ -45,6 +42,7 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
         ),
         Application::start(healthy, &[&["SET", "a", "text"]]),
     ];
+
     let exporter = Exporter::with_file(&format!("clusters: [{{name: e2e, seeds: ['{healthy}']}}]"));
     // The first ten seconds show the usual load.
     exporter.fresh();
@@ -65,6 +63,7 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
     );
     assert_eq!(cluster.cli(locked, &["ACL", "DELUSER", "app"]), "1");
     assert_eq!(cluster.cli(without_function, &["FUNCTION", "FLUSH"]), "OK");
+
     let expected = [
         format!("commands_refused: Applications are locked out on {locked} ("),
         format!("requests_failing: Every FCALL on {without_function} has failed with ERR"),
@@ -74,13 +73,12 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
         assert!(findings.iter().all(|line| !line.contains(&format!("on {healthy}"))), "{findings:#?}");
         expected.iter().all(|start| findings.iter().any(|line| line.starts_with(start)))
     });
+
     let samples = exporter.scrape();
     let failed = |node| samples.value("rediscluster_node_requests_failed_total", &[("redis_node", node)]);
     assert!(failed(locked) > 0.0 && failed(without_function) > 0.0);
-    assert!(
-        failed(healthy)
-            < samples.value("rediscluster_node_requests_total", &[("redis_node", healthy)]) / 50.0
-    );
+    let requests = samples.value("rediscluster_node_requests_total", &[("redis_node", healthy)]);
+    assert!(failed(healthy) < requests / 50.0);
 }
 
 #[test]
@@ -88,6 +86,7 @@ fn old_errors_and_those_of_ignored_commands_are_not_urgent() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let [earlier, later, ignoring] = [0, 1, 2].map(|shard| cluster.primary(shard));
     for (node, key) in [(earlier, "b"), (later, "c"), (ignoring, "a")] {
@@ -96,6 +95,7 @@ fn old_errors_and_those_of_ignored_commands_are_not_urgent() {
     for _ in 0..10 {
         assert!(cluster.cli(earlier, &["PFCOUNT", "b"]).contains("WRONGTYPE"));
     }
+
     let limits = "{ignored_error_commands: [RENAME, Eval]}";
     let exporter =
         Exporter::with_file(&format!("clusters: [{{name: e2e, seeds: ['{earlier}'], limits: {limits}}}]"));
@@ -107,6 +107,7 @@ fn old_errors_and_those_of_ignored_commands_are_not_urgent() {
         Application::start(ignoring, &[&["RENAME", "{a}1", "{a}2"], &["EVAL", drain, "2", "{a}1", "{a}2"]]),
         Application::start(earlier, &[&["INCR", "b"]]),
     ];
+
     let expected = [
         format!("client_errors: Every PFCOUNT on {later} has failed with WRONGTYPE"),
         format!("requests_failing: Every INCR on {earlier} has failed with ERR"),
@@ -117,6 +118,7 @@ fn old_errors_and_those_of_ignored_commands_are_not_urgent() {
         assert!(findings.iter().all(is_expected), "{findings:#?}");
         findings.len() == expected.len()
     });
+
     let samples = exporter.scrape();
     assert_eq!(samples.value("rediscluster_node_requests_failed_total", &[("redis_node", ignoring)]), 0.0);
 }

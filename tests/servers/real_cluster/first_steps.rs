@@ -25,12 +25,15 @@ fn commands_of_the_first_page_set_up_alerts() {
     if ![&server(), "openssl", "promtool", "amtool"].into_iter().all(available) {
         return;
     }
-    let (cluster, dir) = (Cluster::of(3, 0).boot(), tempdir().unwrap());
+
+    let cluster = Cluster::of(3, 0).boot();
+    let dir = tempdir().unwrap();
     let (_, page) = include_str!("../../../docs/get-started.md").split_once("## Create a user").unwrap();
     let page = page.replace("10.0.0.1:6379", cluster.primary(0)).replace("10.0.0.2:6379", cluster.primary(1));
     let page = page.replace("\n$ ", "\n").replace("\nredis-cli ", &format!("\n{} ", cli_program()));
     let mut blocks = page.split("```").filter_map(|it| it.strip_prefix("console").or(it.strip_prefix("sh")));
     let (files, user) = blocks.next_tuple().unwrap();
+
     assert_eq!(run_script(dir.path(), files), (0, String::new()));
     let (code, printed) = run_script(dir.path(), user);
     assert!(code == 0 && printed.matches(": OK").count() == 6, "{printed}");
@@ -48,6 +51,7 @@ fn commands_of_the_first_page_set_up_alerts() {
         let (code, printed) = run_script(dir.path(), &line);
         assert!(code == 0 || (code == 1 && printed.contains("3 of 3 nodes reachable")), "{line}: {printed}");
     }
+
     let (_, printed) = run_script(dir.path(), "redis-cluster-exporter export monitoring");
     assert!(!printed.contains("To do"), "{printed}");
 }
@@ -57,13 +61,16 @@ fn commands_in_a_shell_find_the_password_of_the_service() {
     if !available(&server()) {
         return;
     }
-    let (cluster, dir) = (Cluster::of(3, 0).password("example").boot(), tempdir().unwrap());
+
+    let cluster = Cluster::of(3, 0).password("example").boot();
+    let dir = tempdir().unwrap();
     let config = format!(
         "clusters: [{{ name: orders, seeds: ['{}'], password_file: secret_orders }}]",
         cluster.primary(0)
     );
     fs::write(dir.path().join("config.yaml"), config).unwrap();
     fs::create_dir(dir.path().join("credentials")).unwrap();
+
     let check = || run_script(dir.path(), "redis-cluster-exporter check --config.file config.yaml").1;
     let printed = check();
     assert!(

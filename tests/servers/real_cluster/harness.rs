@@ -9,6 +9,7 @@ fn cluster_boots_and_ends() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     assert_eq!(cluster.nodes().len(), 6);
     assert_eq!(cluster.number(cluster.primary(0), &["CLUSTER", "INFO"], "cluster_known_nodes"), 6.0);
@@ -20,6 +21,7 @@ fn cluster_boots_and_ends() {
     assert!(cluster.status().lines().any(|line| line.starts_with(node) && line.contains(" stopped")));
     cluster.resume(node);
     assert_eq!(cluster.cli(node, &["PING"]), "PONG");
+
     cluster.kill(node);
     assert!(cluster.status().lines().any(|line| line.starts_with(node) && line.contains(" dead")));
     cluster.start(node);
@@ -38,12 +40,14 @@ fn panic_leaves_no_process() {
     if !available(&server()) {
         return;
     }
+
     let (send, pid) = std::sync::mpsc::channel();
     let panicked = std::panic::catch_unwind(move || {
         let cluster = Cluster::of(1, 0).boot();
         send.send(cluster.pid(cluster.primary(0))).expect("sent");
         panic!("on purpose");
     });
+
     assert!(panicked.is_err());
     let pid = pid.recv().expect("booted");
     await_that("the process is gone", || !Path::new(&format!("/proc/{pid}/exe")).exists());

@@ -18,28 +18,34 @@ fn each_flush_is_one_event_despite_refills_and_resets() {
     if !available(&server()) {
         return;
     }
+
     const FILL: &str = "for i = 1, 200 do redis.call('SET', '{a}' .. i, i) end";
     let cluster = Cluster::of(1, 1).boot();
     let node = cluster.primary(0);
     let run = |script: &str| cluster.cli(node, &["EVAL", script, "1", "{a}"]);
     run(FILL);
+
     let exporter = Exporter::start(&[node]);
     exporter.fresh();
+
     run(&format!("redis.call('FLUSHDB') {FILL}"));
     exporter
         .until("it fires", |it| it.value("rediscluster_check_firing", &[("check", "keys_flushed")]) == 1.0);
+
     cluster.all(&["CONFIG", "RESETSTAT"]);
     exporter.fresh();
     cluster.cli(node, &["FLUSHALL"]);
     await_that("the second flush is seen", || list_flushes(&exporter).len() >= 2);
+
     cluster.cli(node, &["FLUSHALL"]);
-    (0..2).for_each(|_| drop(exporter.fresh()));
+    for _ in 0..2 {
+        exporter.fresh();
+    }
+
     assert_eq!(list_flushes(&exporter), ["FLUSHALL 200", "FLUSHDB 200"]);
     assert!(exporter.get(&format!("/clusters/{CLUSTER}"), "").unwrap().body.contains("lost 200 keys to"));
+
     let log = exporter.log();
-    assert_eq!(
-        log.lines().filter(|line| line.contains("event=keys_flushed") && line.contains("keys=200")).count(),
-        2,
-        "{log}"
-    );
+    let logged = log.lines().filter(|line| line.contains("event=keys_flushed") && line.contains("keys=200"));
+    assert_eq!(logged.count(), 2, "{log}");
 }

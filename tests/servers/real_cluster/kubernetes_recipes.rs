@@ -50,16 +50,20 @@ fn user_of_each_recipe_survives_a_restart_and_leaves_the_default_user_locked() {
     if !available(&server()) {
         return;
     }
+
     for (text, path, _) in RECIPES {
         let line = without_unknown_commands(&read_user(text, path)).replace("HASH", HASH);
         let cluster = Cluster::of(1, 0).password("correct-horse").conf(&line).boot();
         let node = cluster.primary(0);
+
         cluster.kill(node);
         cluster.start(node);
+
         assert!(cli(node, None, &["PING"]).starts_with("NOAUTH"), "{line}");
         let as_monitor = |words: &[&str]| cli(node, Some("pw"), &[&["--user", "monitor"], words].concat());
         assert!(as_monitor(&["GET", "key"]).starts_with("NOPERM"), "{line}");
         assert!(as_monitor(&["CONFIG", "GET", "maxmemory"]).starts_with("maxmemory"), "{line}");
+
         let (_, report) = check(&cluster);
         // Only a user who can read the node table finds that there is a single primary.
         let findings = report["findings"].as_array().unwrap();

@@ -34,7 +34,9 @@ fn stall_names_command_and_client_and_no_argument() {
     if !available(&server()) {
         return;
     }
-    let (cluster, state) = (Cluster::of(3, 0).node_timeout_ms(15_000).boot(), tempfile::tempdir().unwrap());
+
+    let cluster = Cluster::of(3, 0).node_timeout_ms(15_000).boot();
+    let state = tempfile::tempdir().unwrap();
     let node = cluster.primary(0);
     let config = format!("clusters: [{{name: e2e, seeds: ['{node}']}}]\n");
     let storage = format!("storage: {{path: {}}}\nlog: {{level: debug}}\n", state.path().display());
@@ -54,11 +56,15 @@ fn stall_names_command_and_client_and_no_argument() {
 
     let finding = await_finding(&exporter, "node_stalled", node, CLIENT);
     assert!(finding["summary"].as_str().unwrap().contains(&format!("EVAL blocked {node} for")), "{finding}");
+
     exporter.until("the duration of the newest slow command is exported", |it| {
-        it.find("rediscluster_node_slowlog_last_duration_seconds", &[("redis_node", node)]) > Some(0.0)
+        let duration = it.find("rediscluster_node_slowlog_last_duration_seconds", &[("redis_node", node)]);
+        duration.is_some_and(|seconds| seconds > 0.0)
     });
+
     let get = |path| exporter.get(path, "").unwrap().body;
     assert!(get("/api/v1/clusters/e2e/events").contains("\"command\":\"EVAL\""));
+
     let run = |arguments: &[&str]| {
         let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
         String::from_utf8(program.args(arguments).arg(node).output().unwrap().stdout).unwrap()
@@ -70,10 +76,12 @@ fn stall_names_command_and_client_and_no_argument() {
     ] {
         assert!(text.contains(CLIENT) && !text.contains(SECRET), "{text}");
     }
+
     let capture = state.path().join("capture");
     run(&["capture", "--out", capture.to_str().unwrap()]);
     let mut private = vec![get("/metrics"), get("/api/v1/clusters/e2e/events"), exporter.log()];
     assert!(exporter.terminate().success());
+
     let mut paths = vec![state.path().to_owned()];
     while let Some(path) = paths.pop() {
         match fs::read_dir(&path) {
@@ -81,6 +89,7 @@ fn stall_names_command_and_client_and_no_argument() {
             Err(_) => private.push(String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned()),
         }
     }
+
     for part in ["cmdstat_eval", "node_stalled\":{"] {
         assert!(private.iter().any(|text| text.contains(part)), "no capture or state file has {part}");
     }
@@ -93,6 +102,7 @@ fn overload_names_node_and_command() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).node_timeout_ms(15_000).boot();
     let node = cluster.primary(0);
     let limits = "limits: {busy_ratio: 0.15}";

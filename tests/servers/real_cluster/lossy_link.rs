@@ -65,8 +65,10 @@ async fn connect_from(source: &str, node: SocketAddr) -> std::io::Result<tokio::
 /// Puts a transparent proxy next to the exporter. It acknowledges each packet, as the sidecar of a service mesh does.
 fn start_proxy(runtime: &Runtime, node: SocketAddr) {
     let listener = runtime.block_on(TcpListener::bind((EXPORTER, 0))).unwrap();
-    let (from, to) = (node.port(), listener.local_addr().unwrap().port());
+    let from = node.port();
+    let to = listener.local_addr().unwrap().port();
     run_nft(&format!("add rule ip link proxy ip saddr {EXPORTER} tcp dport {from} redirect to :{to}"));
+
     runtime.spawn(async move {
         while let Ok((mut near, _)) = listener.accept().await {
             tokio::spawn(async move {
@@ -81,9 +83,17 @@ fn start_proxy(runtime: &Runtime, node: SocketAddr) {
 fn count_waits(mut client: TcpStream, waits: &AtomicU32) {
     client.set_nonblocking(false).unwrap();
     let mut last_reply = Instant::now();
-    while client.write_all(b"PING\r\n").and_then(|()| client.read_exact(&mut [0; 7])).is_ok() {
-        let time = std::mem::replace(&mut last_reply, Instant::now()).elapsed();
-        waits.fetch_add(u32::from(time > Duration::from_millis(200)), Relaxed);
+    loop {
+        let reply = client.write_all(b"PING\r\n").and_then(|()| client.read_exact(&mut [0; 7]));
+        if reply.is_err() {
+            return;
+        }
+
+        let time = last_reply.elapsed();
+        last_reply = Instant::now();
+        if time > Duration::from_millis(200) {
+            waits.fetch_add(1, Relaxed);
+        }
         sleep(Duration::from_millis(20));
     }
 }
@@ -92,10 +102,12 @@ fn lose_packets_from(source: &str) {
     if !available(&server()) || !enter_namespace() {
         return;
     }
+
     // Protected mode accepts only 127.0.0.1.
     let cluster = Cluster::of(3, 0).conf("protected-mode no").node_timeout_ms(60_000).boot();
     let runtime = Runtime::new().unwrap();
     let waits = Arc::new(AtomicU32::new(0));
+
     let nodes = Vec::from_iter(cluster.nodes().iter().map(|node| node.parse::<SocketAddr>().unwrap()));
     for node in nodes.iter().copied() {
         let client = runtime.block_on(connect_from(CLIENT, node)).unwrap().into_std().unwrap();
@@ -105,12 +117,14 @@ fn lose_packets_from(source: &str) {
             start_proxy(&runtime, node);
         }
     }
+
     let node = cluster.primary(0);
     let config = format!("clusters: [{{name: e2e, seeds: ['{node}']}}]");
     let exporter = Exporter::with_file_and(&config, &["--poll.interval", "5s", "--poll.timeout", "4s"]);
     let count_stalls =
         || exporter.until("all nodes reply", |it| it.all(STALLS, &[]).count() == 3).sum(STALLS, &[]);
     count_stalls();
+
     for port in nodes.iter().map(SocketAddr::port) {
         for packets in
             [format!("saddr {source} tcp dport {port}"), format!("daddr {source} tcp sport {port}")]
@@ -121,9 +135,12 @@ fn lose_packets_from(source: &str) {
     for lost in [40, 80, 120, 160] {
         await_that("packets are lost", || count_lost_packets() >= lost);
     }
+
     // Rarely, three connections lose packets so that two replies come together.
-    let (counted, real) = (count_stalls(), waits.load(Relaxed));
+    let counted = count_stalls();
+    let real = waits.load(Relaxed);
     assert!(counted <= f64::from(real + 1), "{counted} stalls, and clients have waited {real} times");
+
     await_that("freezes are counted", || {
         cluster.stop(node);
         sleep(Duration::from_millis(800));

@@ -38,15 +38,13 @@ fn reuse_address(ours: &Cluster, dead: &str, other: &Cluster, moved: &str) {
     other.kill(moved);
     ours.exchange_identity(dead, other, moved);
     ours.start(dead);
+
     let moved = id(ours, dead);
     await_that("its own cluster has found it at the new address", || {
-        let nodes = other.nodes().iter().filter(|node| other.cli(node, &["PING"]) == "PONG");
-        nodes.into_iter().all(|node| {
-            other
-                .cli(node, &["CLUSTER", "NODES"])
-                .lines()
-                .any(|line| line.starts_with(&moved) && line.contains(dead) && line.contains(" connected"))
-        })
+        let mut living = other.nodes().iter().filter(|node| other.cli(node, &["PING"]) == "PONG");
+        let is_found =
+            |line: &str| line.starts_with(&moved) && line.contains(dead) && line.contains(" connected");
+        living.all(|node| other.cli(node, &["CLUSTER", "NODES"]).lines().any(is_found))
     });
 }
 
@@ -55,7 +53,9 @@ fn address_of_a_dead_replica_given_to_another_cluster_does_not_page() {
     if !available(&server()) {
         return;
     }
-    let (ours, other) = (Cluster::of(3, 1).boot(), Cluster::of(3, 1).boot());
+
+    let ours = Cluster::of(3, 1).boot();
+    let other = Cluster::of(3, 1).boot();
     let dead = ours.replica(2).to_owned();
     // The test runs with and without the other cluster in the configuration.
     let yaml = configuration(&[("ours", &[ours.primary(0), &dead]), ("other", &[other.primary(0)])]);
@@ -64,8 +64,10 @@ fn address_of_a_dead_replica_given_to_another_cluster_does_not_page() {
     exporter.until("all are known", |s| {
         known_nodes(s, "ours") == Some(6.0) && known_nodes(s, "other") == Some(6.0)
     });
+
     reuse_address(&ours, &dead, &other, other.replica(2));
     exporter.until("the seed is reported", |s| is_firing(s, "ours", "seeds_disagree"));
+
     for exporter in [&exporter, &alone] {
         for _ in 0..4 {
             let samples = exporter.fresh();
@@ -73,6 +75,7 @@ fn address_of_a_dead_replica_given_to_another_cluster_does_not_page() {
             assert_eq!(firing_p1_checks(&samples, "ours"), Vec::<String>::new());
         }
     }
+
     let samples = exporter.fresh();
     assert_eq!(known_nodes(&samples, "other"), Some(6.0));
     assert_eq!(firing_p1_checks(&samples, "other"), Vec::<String>::new());
@@ -83,15 +86,20 @@ fn new_cluster_behind_a_load_balancer_is_watched_and_does_not_page() {
     if !available(&server()) {
         return;
     }
-    let (blue, green) = (Cluster::of(3, 0).boot(), Cluster::of(3, 1).boot());
+
+    let blue = Cluster::of(3, 0).boot();
+    let green = Cluster::of(3, 1).boot();
     let balancer = Relay::new(TcpListener::bind("127.0.0.1:0").expect("bind"), blue.primary(0));
     let exporter = Exporter::with_file(&configuration(&[("shop", &[&balancer.address])]));
     exporter.until("the old cluster is watched", |s| known_nodes(s, "shop") == Some(3.0));
+
     balancer.lead_to(green.primary(1));
     let samples = exporter.until("the new cluster is watched", |s| known_nodes(s, "shop") == Some(6.0));
+
     assert_eq!(firing_p1_checks(&samples, "shop"), Vec::<String>::new());
     let replaced = [("kind", "cluster_replaced")];
     assert_eq!(samples.value("rediscluster_topology_changes_total", &replaced), 1.0);
+
     let samples = exporter.fresh();
     assert_eq!(firing_p1_checks(&samples, "shop"), Vec::<String>::new());
     assert_eq!(samples.sum("rediscluster_topology_changes_total", &[]), 1.0);
@@ -103,14 +111,18 @@ fn replaced_node_is_a_member_after_it_has_joined_again() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
-    let (replaced, primary) = (cluster.replica(2).to_owned(), id(&cluster, cluster.primary(2)));
+    let replaced = cluster.replica(2).to_owned();
+    let primary = id(&cluster, cluster.primary(2));
     let exporter = Exporter::start(&[cluster.primary(0), &replaced]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
+
     let old = id(&cluster, &replaced);
     cluster.kill(&replaced);
     cluster.erase(&replaced);
     cluster.start(&replaced);
+
     let samples =
         exporter.until("one node is missing", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(5.0));
     assert_eq!(samples.find("rediscluster_nodes_known", &[]), Some(6.0));
@@ -125,6 +137,7 @@ fn replaced_node_is_a_member_after_it_has_joined_again() {
             reply == "OK" || reply.contains("Unknown node")
         });
     }
+
     let samples = exporter.until("all are back", |s| {
         s.find("rediscluster_nodes_reachable", &[]) == Some(6.0)
             && s.find("rediscluster_nodes_known", &[]) == Some(6.0)
@@ -139,34 +152,39 @@ fn nodes_keep_their_identity_when_they_exchange_addresses() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).node_timeout_ms(30_000).boot();
-    let (one, two) = (cluster.primary(0), cluster.primary(1));
+    let one = cluster.primary(0);
+    let two = cluster.primary(1);
     let ids = [id(&cluster, one), id(&cluster, two)];
     let exporter = Exporter::start(&[cluster.primary(2)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
+
     cluster.kill(one);
     cluster.kill(two);
     cluster.exchange_identity(one, &cluster, two);
     cluster.start(one);
     cluster.start(two);
     assert_eq!([id(&cluster, two), id(&cluster, one)], ids);
+
     let samples = exporter
         .until("both reply with their own ids", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
     assert_eq!(samples.value("rediscluster_nodes_known", &[]), 3.0);
+
     let has_no_address = |viewer: &str| cluster.cli(viewer, &["CLUSTER", "NODES"]).contains("noaddr");
     let is_lost = || has_no_address(one) || has_no_address(two);
     // Each still pings the other's old address, where it now finds itself.
     await_that("they have lost each other's address", is_lost);
     // Valkey 9 finds the address again after a moment; Redis does not.
     exporter.until("it is reported", |s| is_firing(s, "e2e", "address_lost") || !is_lost());
+
     for (peer, lost) in [(one, two), (two, one)] {
         let (host, port) = lost.rsplit_once(':').expect("host:port");
         let bus = cluster.cli(lost, &["CONFIG", "GET", "cluster-port"]);
-        assert_eq!(
-            cluster.cli(peer, &["CLUSTER", "MEET", host, port, bus.lines().nth(1).expect("a value")]),
-            "OK"
-        );
+        let bus_port = bus.lines().nth(1).expect("a value");
+        assert_eq!(cluster.cli(peer, &["CLUSTER", "MEET", host, port, bus_port]), "OK");
     }
+
     exporter.until("the first step of the runbook fixes it", |s| !is_firing(s, "e2e", "address_lost"));
     assert!(!is_lost());
 }
@@ -176,13 +194,16 @@ fn nodes_without_a_cluster_page_only_if_they_had_slots() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let seeds: Vec<&str> = cluster.nodes().iter().map(String::as_str).collect();
     let exporter = Exporter::start(&seeds);
     exporter.until("it is watched", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
+
     for node in cluster.nodes() {
         assert_eq!(cluster.cli(node, &["CLUSTER", "RESET", "HARD"]), "OK");
     }
+
     for (exporter, check, paging) in [
         (exporter, "slots_uncovered", &["slots_uncovered"][..]),
         (Exporter::start(&seeds), "cluster_not_formed", &[]),
@@ -201,16 +222,20 @@ fn slots_are_uncovered_when_the_address_of_their_primary_passes_to_another_clust
     if !available(&server()) {
         return;
     }
+
     // The node timeout is long enough that no peer has flagged the primary yet.
-    let (ours, other) = (Cluster::of(3, 1).node_timeout_ms(15_000).boot(), Cluster::of(3, 1).boot());
+    let ours = Cluster::of(3, 1).node_timeout_ms(15_000).boot();
+    let other = Cluster::of(3, 1).boot();
     let dead = ours.primary(0).to_owned();
     let exporter = Exporter::with_file(&configuration(&[("ours", &[&dead])]));
     exporter.until("all are known", |s| known_nodes(s, "ours") == Some(6.0));
+
     reuse_address(&ours, &dead, &other, other.replica(2));
     let samples = exporter.until("its slots are uncovered", |s| is_firing(s, "ours", "slots_uncovered"));
     assert_eq!(samples.value("rediscluster_slots_uncovered", &[("reason", "owner_gone")]), 5461.0);
     assert_eq!(firing_p1_checks(&samples, "ours"), ["slots_uncovered"]);
-    // A poll in which the seed did not reply does not show it.
+
+    // A poll in which the seed did not reply cannot show whose it is, so this waits.
     exporter.until("its only seed belongs to the other cluster", |s| is_firing(s, "ours", "seeds_disagree"));
     assert_eq!(known_nodes(&exporter.fresh(), "ours"), Some(6.0));
 }

@@ -59,32 +59,39 @@ fn primaries_that_take_no_new_clients_are_found_with_the_cause() {
     if !available(&server()) || !available("prlimit") {
         return;
     }
+
     let cluster = Cluster::of(4, 0).node_timeout_ms(60_000).conf("maxclients 1000").boot();
     let [full, without_files, moved, with_password] = [0, 1, 2, 3].map(|index| cluster.primary(index));
     let exporter = Exporter::with_file(&write_config(cluster.nodes(), ""));
     exporter.until("all nodes are probed", |s| {
         s.all("rediscluster_node_connect_duration_seconds", &[]).count() == 4
     });
+
     let (_running, end) = channel::<()>();
     let addresses = [full, moved].map(str::to_owned);
     std::thread::spawn(move || {
         while end.recv_timeout(Duration::from_millis(50)) == Err(RecvTimeoutError::Timeout) {
-            addresses.iter().for_each(|address| drop(TcpStream::connect(address)));
+            for address in &addresses {
+                drop(TcpStream::connect(address));
+            }
         }
     });
 
     set(&cluster, with_password, "requirepass", "secret");
     await_findings(&exporter, "node_unreachable", &[(with_password, "login_rejected")]);
+
     let _clients = Vec::from_iter((0..50).map(|_| TcpStream::connect(full).expect("a connection")));
     // With the limit set first, a brief connection could take a place from these clients, and then leave it free.
     set(&cluster, full, "maxclients", "50");
     await_findings(&exporter, "connections_refused", &[(full, "limit_reached")]);
+
     limit_open_files(cluster.pid(without_files), 8);
     await_findings(
         &exporter,
         "connections_refused",
         &[(full, "limit_reached"), (without_files, "no_descriptors")],
     );
+
     limit_open_files(cluster.pid(without_files), 1000);
     // The exporter needs some time to learn that clients connect all the time.
     await_that("the usual rate is known", || {
@@ -115,6 +122,7 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
     if !available(&server()) {
         return;
     }
+
     let authority = Authority::new();
     let (certificate, key) = authority.issue_until("node", "127.0.0.1", 2100);
     let [certificate, key, ca] =
@@ -124,6 +132,7 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
         .conf(&format!("tls-ca-cert-file {ca}\ntls-cert-file {certificate}\ntls-key-file {key}"))
         .cli_options("--tls --insecure")
         .boot();
+
     let config = write_config(
         cluster.nodes(),
         &format!("tls: {{ca_file: {ca}}}, limits: {{certificate_remaining_seconds: 36500d}}"),
@@ -132,6 +141,7 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
     exporter.settled(6);
     let connections = cluster.list_poll_connections();
     let node = cluster.primary(0);
+
     await_findings(
         &exporter,
         "cert_expiring",
@@ -159,9 +169,11 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
     if !cluster.cli(node, &["CLUSTER", "MYSHARDID"]).starts_with("ERR") {
         return skip("a server before 7.2, which announces port 0");
     }
+
     cluster.all(&["CONFIG", "SET", "tls-cluster", "no"]);
     let all = Vec::from_iter(cluster.nodes().iter().map(|node| (&**node, "wrong_announced_address")));
     await_findings(&exporter, "address_lost", &all);
+
     for node in cluster.nodes() {
         set(&cluster, node, "cluster-announce-port", node.rsplit(':').next().expect("a port"));
     }
@@ -175,10 +187,13 @@ fn wrong_port_for_clients_is_found_although_the_replica_is_connected() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
-    let (node, port) = (cluster.primary(1), free_port());
+    let node = cluster.primary(1);
+    let port = free_port();
     let config = write_config(&cluster.nodes()[..1], "");
     let exporter = Exporter::with_file(&config);
+
     set(&cluster, node, SETTING, &port.to_string());
     let announced = format!("127.0.0.1:{port}");
     await_findings(&exporter, "address_lost", &[(&announced, "wrong_announced_address")]);
@@ -190,6 +205,7 @@ fn probes_add_nothing_to_the_acl_log_and_can_be_turned_off() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(1, 0).conf("user monitor on >secret +@all -client -ping").boot();
     let node = cluster.primary(0);
     let count = |field| cluster.number(node, &["INFO"], field);
@@ -198,12 +214,10 @@ fn probes_add_nothing_to_the_acl_log_and_can_be_turned_off() {
     exporter.until("the key count, which also sends PING, is over", |samples| {
         samples.find("rediscluster_check_unknown", &[("check", "orphaned_keys")]) == Some(0.0)
     });
+
     let logins = || {
-        cluster
-            .cli(node, &["INFO", "commandstats"])
-            .lines()
-            .find(|line| line.starts_with("cmdstat_auth"))
-            .map(str::to_owned)
+        let statistics = cluster.cli(node, &["INFO", "commandstats"]);
+        statistics.lines().find(|line| line.starts_with("cmdstat_auth")).map(str::to_owned)
     };
 
     // On a busy machine, the exporter also logs in to read the slow log, and that connection does get refusals.

@@ -14,8 +14,10 @@ fn failover_is_reported_and_the_old_primary_returns() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
-    let (dead, candidate) = (cluster.primary(0), cluster.replica(0));
+    let dead = cluster.primary(0);
+    let candidate = cluster.replica(0);
     // The only seed is the node that dies: afterwards the exporter must use the addresses that it has learnt.
     let exporter = Exporter::start(&[dead]);
     let before =
@@ -63,6 +65,7 @@ fn hung_node_does_not_affect_others() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     let exporter = Exporter::start(&[cluster.primary(0)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
@@ -78,6 +81,7 @@ fn hung_node_does_not_affect_others() {
     for name in NODE_METRICS {
         assert_eq!(samples.find(name, &labels), None, "{name}");
     }
+
     let samples = exporter.fresh();
     assert_eq!(samples.value("rediscluster_nodes_reachable", &[]), 5.0);
     for node in cluster.nodes().iter().filter(|node| *node != hung) {

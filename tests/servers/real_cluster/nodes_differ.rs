@@ -15,9 +15,11 @@ fn differences_are_findings_and_risks_of_a_handover() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     create_user(&cluster, true);
     cluster.cli(cluster.primary(0), &["ACL", "SETUSER", "app", "on"]);
+
     let (code, report) = check(&cluster);
     assert_eq!((code, list_situations(&report)), (Some(0), vec![]), "{report:#}");
     assert_eq!(report["notes"], Value::Array(Vec::new()));

@@ -26,11 +26,8 @@ fn write_config(cluster: &Cluster) -> tempfile::NamedTempFile {
     let entries =
         (0..12).map(|n| format!("  - {{name: c{n}, seeds: ['{}'], {checks}}}\n", cluster.primary(0)));
     let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap();
-    std::fs::write(
-        &file,
-        format!("web: {{header_timeout: 10m}}\nclusters:\n{}", entries.collect::<String>()),
-    )
-    .unwrap();
+    let config = format!("web: {{header_timeout: 10m}}\nclusters:\n{}", entries.collect::<String>());
+    std::fs::write(&file, config).unwrap();
     file
 }
 
@@ -52,6 +49,7 @@ fn running_exporter_reports_its_limit_and_serves_new_clients() {
     if !available(&server()) {
         return;
     }
+
     let cluster = boot();
     let config = write_config(&cluster);
     // One process polls 72 nodes. On a busy machine, the usual timeout of the tests would make some of them count as down.
@@ -64,16 +62,18 @@ fn running_exporter_reports_its_limit_and_serves_new_clients() {
         "3900ms",
     ];
     let exporter = Exporter::with_flags_through(&LIMITED, &flags);
+
     exporter.until("each cluster was polled several times", |samples| {
         (0..12).all(|n| {
             samples.sum("rediscluster_exporter_polls_total", &[("redis_cluster", &format!("c{n}"))]) > 2.0
         })
     });
+
     assert_only_limit_is_reported(&exporter.get("/api/v1/clusters", "").unwrap().body, 64);
     let log = exporter.log();
     assert!(log.contains("event=out_of_files") && !log.contains("_down"), "{log}");
 
-    // More than the reserved descriptors. No timeout closes them during the test.
+    // These connections are more than the reserved descriptors. No timeout closes them during the test.
     let idle: Vec<_> = (0..30).map(|_| TcpStream::connect(&exporter.address).unwrap()).collect();
     assert_eq!(exporter.get("/metrics", "").map(|response| response.code), Some(200));
     drop(idle);
@@ -84,6 +84,7 @@ fn commands_report_the_limit_and_no_problem_of_the_cluster() {
     if !available(&server()) {
         return;
     }
+
     let cluster = boot();
     // The process itself needs 12 descriptors. Those that the test has inherited are closed, so that they do not count.
     let run = |limit: u32, arguments: &str| {
@@ -97,11 +98,13 @@ fn commands_report_the_limit_and_no_problem_of_the_cluster() {
         assert!(printed.contains(&format!("{limit} open files")), "{printed}");
         (output.status.code().unwrap(), printed)
     };
+
     // With one connection the result is unknown. With more it is a P2 if they lead to a majority of the primaries.
     for (limit, codes) in [(13, &[3][..]), (15, &[1, 3])] {
         let (code, report) = run(limit, "check --format json");
         assert!(codes.contains(&code), "{code}: {report}");
         assert_only_limit_is_reported(&report, limit);
     }
+
     assert_eq!([run(13, "ok-to-stop").0, run(13, "plan rebalance").0], [3, 3]);
 }

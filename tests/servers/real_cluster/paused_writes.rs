@@ -21,21 +21,26 @@ fn paused_writes_are_told_from_workers() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(1, 0).boot();
     let node = cluster.primary(0);
     create_user(&cluster, true);
     let _workers =
         ["BLPOP jobs 0", "XREAD BLOCK 0 STREAMS events $", "SET a 1\r\nWAIT 1 0"].map(|it| send(node, it));
     await_that("the workers wait", || cluster.number(node, &["INFO"], "blocked_clients") == 3.0);
+
     let exporter = Exporter::start(&[&seed(&cluster)]);
-    let (firing, refused) = ("rediscluster_check_firing", [("check", "commands_refused")]);
-    (0..4).for_each(|_| drop(exporter.fresh()));
+    let firing = "rediscluster_check_firing";
+    let refused = [("check", "commands_refused")];
+    for _ in 0..4 {
+        exporter.fresh();
+    }
     assert_eq!(exporter.fresh().value(firing, &refused), 0.0);
     let lists = field(&cluster.cli(node, &["INFO", "commandstats"]), "cmdstat_client|list");
     assert!(lists.as_ref().is_none_or(|counts| counts.starts_with("calls=1,")), "{lists:?}");
 
     cluster.all(&["CLIENT", "PAUSE", "600000", "WRITE"]);
-    // It gives up on each write, and is not connected most of the time.
+    // This client gives up on each write, and is not connected most of the time.
     let (running, end) = channel::<()>();
     let address = node.to_owned();
     std::thread::spawn(move || {
@@ -44,6 +49,7 @@ fn paused_writes_are_told_from_workers() {
             std::thread::sleep(Duration::from_millis(400));
         }
     });
+
     exporter.until("the pause is found", |samples| samples.value(firing, &refused) == 1.0);
     let (code, report) = check(&cluster);
     assert_eq!(
@@ -60,6 +66,7 @@ fn paused_writes_are_told_from_workers() {
             "{report:#}"
         );
     }
+
     cluster.all(&["CLIENT", "UNPAUSE"]);
     exporter.until("the pause has ended", |samples| samples.value(firing, &refused) == 0.0);
     drop(running);

@@ -28,13 +28,17 @@ fn short_freezes_of_a_server_are_stalls_and_those_of_the_exporter_are_not() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
     let node = cluster.primary(0);
-    let (exporter, labels) = (watch(node, ["5s", "4s"], ""), [("redis_node", node)]);
+    let exporter = watch(node, ["5s", "4s"], "");
+    let labels = [("redis_node", node)];
+
     exporter.signal("STOP");
     sleep(Duration::from_secs(20));
     exporter.signal("CONT");
     assert!(exporter.fresh().value("rediscluster_node_stalled_seconds_total", &labels) < 15.0);
+
     await_that("the freezes are a finding", || {
         cluster.stop(node);
         sleep(Duration::from_millis(800));
@@ -42,7 +46,8 @@ fn short_freezes_of_a_server_are_stalls_and_those_of_the_exporter_are_not() {
         sleep(Duration::from_millis(500));
         exporter.get("/api/v1/clusters", "").is_some_and(|it| it.body.contains("so check its host"))
     });
-    let all = exporter.until("the stalls are exported", |it| it.find(STALLS, &labels) >= Some(5.0));
+    let all = exporter
+        .until("the stalls are exported", |it| it.find(STALLS, &labels).is_some_and(|stalls| stalls >= 5.0));
     assert_eq!(all.value("rediscluster_node_requests_total", &labels), 0.0);
 }
 
@@ -51,19 +56,20 @@ fn pings_use_the_connection_of_the_polls_and_stop_at_an_error() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
     let node = cluster.primary(0);
-    let (_exporter, before) = (watch(node, ONE_POLL, ""), count_pings(&cluster, node));
+    let _exporter = watch(node, ONE_POLL, "");
+    let before = count_pings(&cluster, node);
     await_that("PINGs arrive without a poll", || count_pings(&cluster, node) > before + 20);
-    // A late reply on a busy machine opens up to three more.
+
+    // A late reply on a busy machine opens up to three more connections.
     await_that("one connection is in use", || {
-        cluster
-            .cli(node, &["CLIENT", "LIST"])
-            .lines()
-            .filter(|it| it.contains(" idle=0 ") && it.contains("exporter"))
-            .count()
-            == 1
+        let clients = cluster.cli(node, &["CLIENT", "LIST"]);
+        let in_use = clients.lines().filter(|it| it.contains(" idle=0 ") && it.contains("exporter"));
+        in_use.count() == 1
     });
+
     cluster.cli(node, &["ACL", "SETUSER", "default", "-ping"]);
     let denials = || field(&cluster.cli(node, &["INFO"]), "errorstat_NOPERM");
     await_that("a PING is denied", || denials().is_some());
@@ -76,6 +82,7 @@ fn pings_are_off_by_the_setting_and_where_they_cost_money() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
     let node = cluster.primary(0);
     for keys in ["stall_pings: false", "service: elasticache_serverless"] {
@@ -93,6 +100,7 @@ fn further_connections_leave_the_last_places_to_clients() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).boot();
     let node = cluster.primary(0);
     let exporter = watch(node, ["5s", "4s"], "connection_probes: false");
@@ -102,6 +110,7 @@ fn further_connections_leave_the_last_places_to_clients() {
         sleep(Duration::from_secs(1));
         cluster.resume(node);
     };
+
     await_that("a node with room gets further connections", || {
         freeze();
         count_open() >= 3

@@ -22,10 +22,14 @@ impl Setup {
         if !has_loopback("::1") {
             return None;
         }
+
         let authority = Authority::new();
         let (certificate, key) = authority.issue("node", "redis.test");
-        let (certificate, key, ca) = (certificate.display(), key.display(), authority.path("ca.pem"));
+        let certificate = certificate.display();
+        let key = key.display();
+        let ca = authority.path("ca.pem");
         let cli_options = format!("--tls --cacert {} --cert {certificate} --key {key}", ca.display());
+
         let cluster = Cluster::of(3, 1)
             .host("::1")
             .conf("port 0\ntls-port {port}\ntls-cluster yes\ntls-replication yes")
@@ -35,6 +39,7 @@ impl Setup {
             ))
             .cli_options(&cli_options)
             .boot();
+
         let with_space = authority.path("own authority.pem");
         std::fs::copy(&ca, &with_space).unwrap();
         let options = format!(
@@ -42,6 +47,7 @@ impl Setup {
              --cluster.tls.server-name redis.test",
             with_space.display()
         );
+
         for replica in (0..3).map(|at| cluster.replica(at)) {
             await_that("the replica is in sync", || {
                 cluster.cli(replica, &["INFO"]).contains("link_status:up")
@@ -73,7 +79,7 @@ impl Setup {
         let mut printed = String::new();
         await_that(&format!("`{arguments}` prints {wanted}"), || {
             printed = self.print(arguments);
-            // The test runner shows it only if the test fails.
+            // The test runner shows this output only if the test fails.
             eprintln!("{printed}");
             printed.contains(wanted)
         });
@@ -99,7 +105,9 @@ fn handover_of_ok_to_stop_and_plan_of_a_restart_work() {
     let Some(setup) = Setup::boot() else { return };
     let role = |node| setup.cluster.myself(node)[2].clone();
     let primary = setup.cluster.primary(1);
-    setup.follow(&setup.print_until(&format!("ok-to-stop '{primary}' --seed"), "CLUSTER FAILOVER"), "");
+
+    let answer = setup.print_until(&format!("ok-to-stop '{primary}' --seed"), "CLUSTER FAILOVER");
+    setup.follow(&answer, "");
     assert_eq!(role(setup.cluster.replica(1)), "myself,master");
 
     await_that("the previous primary is in sync", || {
@@ -110,30 +118,38 @@ fn handover_of_ok_to_stop_and_plan_of_a_restart_work() {
     let list = |step: &serde_json::Value, key: &str| -> Vec<String> {
         serde_json::from_value(step[key].clone()).unwrap()
     };
+
     for step in plan["steps"].as_array().unwrap() {
         let waits = list(step, "wait_for");
         let (_, wait) = waits[0].split_once(" sh -c ").unwrap();
-        assert!(!setup.run(&format!("timeout 1 sh -c {wait}")).0, "succeeds before its step: {wait}");
+        let (has_succeeded, _) = setup.run(&format!("timeout 1 sh -c {wait}"));
+        assert!(!has_succeeded, "succeeds before its step: {wait}");
+
         if step["action"] == "restart" {
             for node in list(step, "nodes") {
                 setup.cluster.kill(&node);
                 setup.cluster.start(&node);
             }
         }
+
         for line in list(step, "commands").iter().chain(&waits) {
             setup.follow(&format!("$ {line}"), "");
         }
     }
+
     assert_eq!(role(primary), "myself,master");
 }
 
 #[test]
 fn step_of_check_prints_a_plan_whose_commands_balance_the_slots() {
     let Some(setup) = Setup::boot() else { return };
-    let (cluster, seed) = (&setup.cluster, setup.cluster.primary(0));
-    let (from, to) = (id(cluster, cluster.primary(1)), id(cluster, seed));
+    let cluster = &setup.cluster;
+    let seed = setup.cluster.primary(0);
+    let from = id(cluster, cluster.primary(1));
+    let to = id(cluster, seed);
     let slots = format!("--cluster-from {from} --cluster-to {to} --cluster-slots 500 --cluster-yes");
     let node = seed.replace(['[', ']'], "");
+
     for _ in 0..4 {
         await_that("the nodes agree", || {
             cluster.cli(seed, &["--cluster", "check", &node]).contains("All nodes agree")
@@ -141,9 +157,12 @@ fn step_of_check_prints_a_plan_whose_commands_balance_the_slots() {
         // On a busy machine, the timeout of `Cluster::cli` would end the reshard and leave a slot open.
         setup.follow(&format!("$ redis-cli {} --cluster reshard {node} {slots}", setup.cli_options), "");
     }
+
     let report = setup.print("check");
     assert!(report.contains("slots_imbalanced"), "{report}");
-    setup.follow(&setup.follow(&report, "redis-cluster-exporter plan rebalance"), "");
+
+    let plan = setup.follow(&report, "redis-cluster-exporter plan rebalance");
+    setup.follow(&plan, "");
     let report = setup.print("check");
     assert!(report.contains("6 of 6") && !report.contains("slots_imbalanced"), "{report}");
 }

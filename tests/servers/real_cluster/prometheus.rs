@@ -12,6 +12,7 @@ use crate::common::real_servers::{Cluster, available, await_that, free_port, ser
 fn start_text_proxy(target: String) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("bind");
     let address = listener.local_addr().expect("address").to_string();
+
     std::thread::Builder::new()
         .spawn(move || {
             for stream in listener.incoming() {
@@ -22,9 +23,8 @@ fn start_text_proxy(target: String) -> String {
                     continue;
                 }
                 let answer = get(&target, "/metrics", "text/plain;version=0.0.4").unwrap_or_default();
-                if stream.write_all(answer.as_bytes()).is_err() {
-                    continue;
-                }
+                // Prometheus may have closed the connection already.
+                drop(stream.write_all(answer.as_bytes()));
             }
         })
         .expect("thread");
@@ -36,9 +36,11 @@ fn prometheus_scrapes_both_formats() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     let exporter = Exporter::start(&[cluster.primary(0)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
+
     let openmetrics =
         exporter.get("/metrics", "application/openmetrics-text;version=1.0.0").expect("a response");
     assert!(
@@ -64,10 +66,12 @@ fn promtool_accepts_the_metrics() {
     if !available(&server()) || !available("promtool") {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     let exporter = Exporter::start(&[cluster.primary(0)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
     let text = exporter.text();
+
     let mut promtool = Command::new("promtool")
         .args(["check", "metrics"])
         .stdin(Stdio::piped())
@@ -77,6 +81,7 @@ fn promtool_accepts_the_metrics() {
         .expect("promtool");
     promtool.stdin.take().expect("stdin").write_all(text.as_bytes()).expect("written");
     let output = promtool.wait_with_output().expect("promtool");
+
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && text.is_empty(), "{}\n{text}", output.status);
 }
@@ -91,6 +96,7 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
+
     let [fragmentation, lag, coverage, gossip, bandwidth, availability] =
         list_queries(include_str!("../../../docs/signals.md"))[..]
     else {
@@ -98,6 +104,7 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
     };
     let mut codes = include_str!("../../../docs/signals.md").split('`');
     let not_covered = codes.find(|code| code.contains("(rediscluster_up) unless")).unwrap();
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(3000).boot();
     // On a busy machine, the script below can outlast the node timeout. A failover would end both the lag and the fragmentation.
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
@@ -105,10 +112,12 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
     let exporters = seeds.map(|seed| Exporter::start(&[seed]));
     let prometheus =
         Prometheus::start(&exporters.each_ref().map(|exporter| ("redis-cluster", &*exporter.address)));
+
     let expect = |query: &str, condition: &str, series: usize| {
         let test = format!("count(({query}) {condition}) == bool {series}");
         await_that(&test, || prometheus.is_one(&test));
     };
+
     expect("rediscluster_up", ">= 0", 3);
     expect(fragmentation, "> 0 < 3e7", 5);
     expect(lag, "< 1e5", 3);

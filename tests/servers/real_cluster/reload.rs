@@ -21,10 +21,14 @@ fn reload_adds_and_removes_clusters_without_affecting_others() {
     if !available(&server()) {
         return;
     }
-    let (first, second) = (Cluster::of(3, 1).boot(), Cluster::of(1, 0).boot());
-    let (a, b) = (("first", first.primary(0)), ("second", second.primary(0)));
+
+    let first = Cluster::of(3, 1).boot();
+    let second = Cluster::of(1, 0).boot();
+    let a = ("first", first.primary(0));
+    let b = ("second", second.primary(0));
     let mut exporter = Exporter::with_file(&yaml(&[a]));
     exporter.until("all nodes reply", |s| reachable(s, "first") == Some(6.0));
+
     assert_eq!(first.cli(first.replica(0), &["CLUSTER", "FAILOVER"]), "OK");
     let of_first = [("redis_cluster", "first")];
     exporter.until("a failover and the change of both roles are counted", |s| {
@@ -59,16 +63,22 @@ fn known_events_are_not_logged_again_after_a_reload() {
     if !available(&server()) {
         return;
     }
-    let (cluster, other) = (Cluster::of(3, 0).boot(), Cluster::of(1, 0).boot());
-    let (a, b) = (("first", cluster.primary(0)), ("second", other.primary(0)));
+
+    let cluster = Cluster::of(3, 0).boot();
+    let other = Cluster::of(1, 0).boot();
+    let a = ("first", cluster.primary(0));
+    let b = ("second", other.primary(0));
     let exporter = Exporter::with_file(&yaml(&[a]));
     exporter.until("all nodes reply", |s| reachable(s, "first") == Some(3.0));
+
     cluster.kill(cluster.primary(2));
     exporter.until("one node is missing", |s| reachable(s, "first") == Some(2.0));
+
     exporter.reload(&yaml(&[a, b]));
     let polls = |s: &Samples| s.value("rediscluster_exporter_polls_total", &[("redis_cluster", "first")]);
     let reloaded = exporter.until("the second cluster is watched", |s| reachable(s, "second") == Some(1.0));
     exporter.until("two more polls", |s| polls(s) >= polls(&reloaded) + 2.0);
+
     let log = exporter.log();
     let lines = |words: &str| log.lines().filter(|line| line.contains(words)).count();
     assert_eq!(lines("node does not answer"), 1, "{log}");
@@ -91,7 +101,8 @@ fn assert_counters_kept(before: &Samples, after: &Samples) {
         "rediscluster_exporter_polls_total",
         "rediscluster_exporter_connects_total",
     ] {
-        let (was, is) = (before.value(counter, &of_first), after.value(counter, &of_first));
+        let was = before.value(counter, &of_first);
+        let is = after.value(counter, &of_first);
         assert!(is >= was, "{counter} went from {was} to {is}");
     }
 }
@@ -105,6 +116,7 @@ fn changed_password_is_used_for_new_connections() {
     if !available(&server()) {
         return;
     }
+
     let cluster = with_password(Cluster::of(3, 0));
     let file = cluster.file(cluster.primary(0), "password");
     std::fs::write(&file, "old-secret\n").expect("written");
@@ -127,6 +139,7 @@ fn changed_password_is_used_for_new_connections() {
         // The server may not have noticed yet that an earlier redis-cli has ended.
         assert!(killed.parse::<u32>().is_ok_and(|killed| killed > 0), "{node}: {killed}");
     }
+
     let after = exporter.fresh();
     assert_eq!(after.value("rediscluster_nodes_reachable", &[]), 3.0);
     let errors = |s: &Samples| {

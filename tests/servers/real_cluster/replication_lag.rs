@@ -15,7 +15,7 @@ fn write(address: &str, end: &AtomicBool, limit: usize) -> usize {
     write_to_stream(&mut TcpStream::connect(address).expect("connect"), end, limit)
 }
 
-/// The same, but waits every 4 MB until the replica has received everything.
+/// Writes like [`write`], but waits every 4 MB until the replica has received everything.
 fn write_in_sync(address: &str, end: &AtomicBool) -> usize {
     let mut stream = TcpStream::connect(address).expect("connect");
     let mut written = 0;
@@ -56,6 +56,7 @@ fn replica_in_sync_has_no_lag_during_writes() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     let exporter = Exporter::start(&[cluster.primary(0)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
@@ -71,6 +72,7 @@ fn replica_in_sync_has_no_lag_during_writes() {
         );
         assert!(*written > MB, "nothing was written, so the test proves nothing");
     }
+
     assert!(in_step.lag < 10.0 * MB, "lag of {} bytes on a replica in sync", in_step.lag);
     // The true lag depends on the load of the machine. Acknowledgements are up to a second old.
     let bound = (0.25 * free.acknowledged).max(10.0 * MB);
@@ -93,9 +95,12 @@ fn measure_lag(
     exporter: &Exporter,
     write: impl Fn(&str, &AtomicBool) -> usize + Sync,
 ) -> MeasuredLag {
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     let end = AtomicBool::new(false);
-    let (mut lags, mut acknowledged) = (Vec::new(), 0_f64);
+    let mut lags = Vec::new();
+    let mut acknowledged = 0_f64;
+
     let written = std::thread::scope(|scope| {
         let writer = scope.spawn(|| write(primary, &end));
         for _ in 0..8 {
@@ -108,6 +113,7 @@ fn measure_lag(
         end.store(true, Ordering::Relaxed);
         writer.join().expect("writer")
     });
+
     lags.sort_by(f64::total_cmp);
     MeasuredLag { written: written as f64, lag: lags[lags.len() / 2], acknowledged }
 }
@@ -117,8 +123,10 @@ fn lag_is_the_difference_of_offsets_when_the_link_is_down() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     let exporter = Exporter::start(&[primary]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
     write(primary, &AtomicBool::new(false), 1_000_000);
@@ -138,6 +146,7 @@ fn lag_is_the_difference_of_offsets_when_the_link_is_down() {
     let truth = own - cluster.number(replica, &["INFO", "replication"], "slave_repl_offset");
     let lag = samples.value("rediscluster_node_replication_lag_bytes", &labels);
     let acknowledged = acknowledged_lag(&cluster.cli(primary, &["INFO", "replication"]));
+
     println!("true difference {truth} bytes, lag {lag}, by acknowledged offset {acknowledged:?}");
     assert!(truth > 20.0 * MB);
     assert!((lag - truth).abs() <= 0.05 * truth, "true difference {truth}, lag {lag}");
@@ -148,17 +157,21 @@ fn lag_of_a_frozen_replica_is_everything_written_since() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(30_000).boot();
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     let exporter = Exporter::start(&[primary]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
     write(primary, &AtomicBool::new(false), 1_000_000);
+
     let offset = |node, key| cluster.number(node, &["INFO", "replication"], key);
     await_that("the replica has received everything", || {
         offset(primary, "master_repl_offset") == offset(replica, "slave_repl_offset")
     });
     exporter.fresh();
     let last_offset = offset(replica, "slave_repl_offset");
+
     cluster.stop(replica);
     write(primary, &AtomicBool::new(false), 20_000_000);
 
@@ -169,6 +182,7 @@ fn lag_of_a_frozen_replica_is_everything_written_since() {
     let truth = offset(primary, "master_repl_offset") - last_offset;
     let lag = samples.value("rediscluster_node_replication_lag_bytes", &labels);
     let acknowledged = acknowledged_lag(&info);
+
     println!("true difference {truth} bytes, lag {lag}, by acknowledged offset {acknowledged:?}");
     assert!(truth > 20.0 * MB);
     assert!((lag - truth).abs() <= 0.05 * truth, "true difference {truth}, lag {lag}");
@@ -177,7 +191,7 @@ fn lag_of_a_frozen_replica_is_everything_written_since() {
     cluster.resume(replica);
     let samples = exporter.until("it has caught up", |s| {
         s.find("rediscluster_node_replication_lag_estimated", &labels) == Some(0.0)
-            && s.find("rediscluster_node_replication_lag_bytes", &labels) < Some(MB)
+            && s.find("rediscluster_node_replication_lag_bytes", &labels).is_none_or(|lag| lag < MB)
     });
     assert_eq!(samples.value("rediscluster_node_up", &labels), 1.0);
 }

@@ -55,8 +55,11 @@ impl SecretsTest {
         let home = Authority::new();
         home.issue("node", NAME);
         home.issue("client", "monitor");
+
         let path = |file: &str| home.path(file).display().to_string();
-        let (ca, certificate, key) = (path("ca.pem"), path("client.pem"), path("client.key"));
+        let ca = path("ca.pem");
+        let certificate = path("client.pem");
+        let key = path("client.key");
         let cluster = Cluster::of(3, 1)
             .password(DEFAULT)
             .conf("masteruser replication")
@@ -73,9 +76,11 @@ impl SecretsTest {
             .conf(&format!("tls-key-file-pass {KEY_FILE}"))
             .cli_options(&format!("--tls --cacert {ca} --cert {certificate} --key {key} --sni {NAME}"))
             .boot();
+
         fs::write(home.path("password"), format!("{IN_FILE}\n")).expect("written");
         let hash = bcrypt::hash(CLIENT, 4).expect("a hash");
         fs::write(home.path("web.yml"), format!("basic_auth_users: {{ alice: {hash} }}\n")).expect("written");
+
         let key_body = fs::read_to_string(&key).expect("a key").lines().nth(1).expect("its text").to_owned();
         let plain = [DEFAULT, REPLICATION, KEY_FILE, IN_FILE, IN_CONFIG, IN_SEED, CLIENT, WRONG];
         let mut secrets: BTreeMap<String, String> =
@@ -92,7 +97,9 @@ impl SecretsTest {
 
     /// A configuration with these login keys of the cluster, and `user` in the URL of the seed.
     fn yaml(&self, login: &str, user: &str) -> String {
-        let (ca, certificate, key) = (self.path("ca.pem"), self.path("client.pem"), self.path("client.key"));
+        let ca = self.path("ca.pem");
+        let certificate = self.path("client.pem");
+        let key = self.path("client.key");
         format!(
             "clusters:\n- name: {CLUSTER}\n  seeds: [\"rediss://{user}{}\"]\n  {login}\n  \
              tls: {{ca_file: {ca}, cert_file: {certificate}, key_file: {key}, server_name: {NAME}}}\n",
@@ -184,6 +191,7 @@ impl AuthenticatedClient<'_> {
                 }
             }
         }
+
         let table = include_str!("../../../src/daemon/http/routes.rs");
         let routes = table.lines().filter_map(|line| line.trim().strip_prefix(".route(")?.split_once(", "));
         let routes: BTreeSet<_> = routes.map(|(route, _)| route.trim_matches('"')).chain([""]).collect();
@@ -196,11 +204,11 @@ fn texts_below(dir: &Path) -> String {
     for entry in fs::read_dir(dir).expect("a directory") {
         let path = entry.expect("an entry").path();
         text += &format!("{}\n", path.display());
-        text += &if path.is_dir() {
-            texts_below(&path)
+        if path.is_dir() {
+            text += &texts_below(&path);
         } else {
-            String::from_utf8_lossy(&fs::read(&path).expect("a file")).into_owned()
-        };
+            text += &String::from_utf8_lossy(&fs::read(&path).expect("a file"));
+        }
     }
     text
 }
@@ -210,8 +218,10 @@ fn no_output_contains_a_secret() {
     if !available(&server()) {
         return;
     }
+
     let scenario = SecretsTest::start();
     let outputs = &scenario.outputs;
+
     // The servers really return their secrets.
     for (setting, secret) in
         [("requirepass", DEFAULT), ("masterauth", REPLICATION), ("tls-key-file-pass", KEY_FILE)]
@@ -219,6 +229,7 @@ fn no_output_contains_a_secret() {
         let reply = scenario.cluster.cli(scenario.cluster.primary(0), &["CONFIG", "GET", setting]);
         assert_eq!(reply.lines().nth(1), Some(secret), "{setting}");
     }
+
     check_commands(&scenario);
     check_debug_output(&scenario);
 
@@ -238,6 +249,7 @@ fn no_output_contains_a_secret() {
     await_that("the refusal", || exporter.log().contains("configuration not reloaded"));
     let response = guarded.request("POST", "/-/reload", "*/*", CLIENT);
     outputs.assert_no_secret("the response to an invalid reload", &response.body, "not reloaded");
+
     let hash = &outputs.secrets["the hash of a client's password"];
     fs::write(scenario.path("web.yml"), format!("basic_auth_users: {{ alice: {hash}x, bob: {WRONG} }}"))
         .expect("written");
@@ -250,10 +262,12 @@ fn no_output_contains_a_secret() {
     for node in scenario.cluster.nodes() {
         scenario.cluster.cli(node, &["CLIENT", "KILL", "TYPE", "normal"]);
     }
+
     await_that("refused logins", || {
         guarded.scrape().sum("rediscluster_exporter_ask_errors_total", &[("error", "auth")]) > 0.0
     });
     guarded.assert_no_secret_in_routes(outputs);
+
     outputs.assert_no_secret("the log", &exporter.log(), "level=error");
     for line in ["configuration not reloaded", "web configuration not reloaded", "authentication failed"] {
         assert!(exporter.log().contains(line), "not logged: {line}\n{}", exporter.log());
@@ -273,10 +287,12 @@ fn check_commands(scenario: &SecretsTest) {
         let (text, code) = scenario.run(yaml, &["config", "check"]);
         assert_eq!(code, 0, "{text}");
         outputs.assert_no_secret("config check", &text, "OK");
+
         let (format, log) = [("text", "logfmt"), ("json", "json"), ("text", "json")][number];
         let (text, code) = scenario.run(yaml, &["check", "--format", format, "--log.format", log]);
         assert_ne!(code, 3, "nothing could be judged:\n{text}");
         outputs.assert_no_secret(&format!("check as {format}"), &text, CLUSTER);
+
         let dir = scenario.path(&format!("capture-{number}"));
         let anonymise = [&[][..], &["--anonymise"], &[]][number];
         let (text, code) = scenario.run(yaml, &[&["capture", "--out", &dir], anonymise].concat());
@@ -284,6 +300,7 @@ fn check_commands(scenario: &SecretsTest) {
         outputs.assert_no_secret("capture", &text, "6 nodes written");
         outputs.assert_no_secret("a capture", &texts_below(Path::new(&dir)), "maxmemory-policy");
     }
+
     let bad =
         format!("clusters: [{{name: x, seeds: [\"redis://u:{IN_SEED}@h:port\"], password: [{IN_CONFIG}]}}]");
     let (text, code) = scenario.run(&bad, &["config", "check"]);
@@ -295,16 +312,19 @@ fn check_commands(scenario: &SecretsTest) {
 fn check_debug_output(scenario: &SecretsTest) {
     let text =
         |file: &str| fs::read_to_string(scenario.files.path(file)).expect("a file").replace('\n', "\n    ");
-    let (certificate, key) = (text("client.pem"), text("client.key"));
+    let certificate = text("client.pem");
+    let key = text("client.key");
     let hash = &scenario.outputs.secrets["the hash of a client's password"];
     let web = scenario.files.path("inline.yml");
     let yaml = format!(
         "tls_server_config:\n  cert: |\n    {certificate}\n  key: |\n    {key}\nbasic_auth_users: {{ alice: {hash} }}\n"
     );
     fs::write(&web, yaml).expect("written");
+
     let reading = web_config::read(&web);
     assert!(reading.outcome.is_ok(), "{:?}", reading.outcome);
     scenario.outputs.assert_no_secret("a web configuration", &format!("{reading:?} {reading:#?}"), "1 users");
+
     for yaml in scenario.configurations() {
         let file = scenario.files.path("config.yaml");
         fs::write(&file, yaml).expect("written");
@@ -313,6 +333,7 @@ fn check_debug_output(scenario: &SecretsTest) {
         let sources = Sources { file: Some(file), ..Sources::default() };
         let config = config::load(&sources).expect("good");
         scenario.outputs.assert_no_secret("a configuration", &format!("{config:?} {config:#?}"), CLUSTER);
+
         let sources = Sources { environment, seeds: vec![format!("redis://u:{IN_SEED}@h")], ..sources };
         scenario.outputs.assert_no_secret(
             "its sources",

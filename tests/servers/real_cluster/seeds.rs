@@ -8,8 +8,10 @@ fn cluster_is_found_when_one_of_two_seeds_is_dead() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let dead = format!("127.0.0.1:{}", free_port());
+
     let exporter = Exporter::start(&[&dead, cluster.primary(1)]);
     let samples =
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
@@ -25,10 +27,12 @@ fn cluster_is_found_when_its_seeds_start_later() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     for node in cluster.nodes() {
         cluster.kill(node);
     }
+
     let mut exporter = Exporter::start(&[cluster.primary(0), cluster.primary(1)]);
     let samples = exporter.fresh();
     assert_eq!(samples.value("rediscluster_up", &[]), 0.0);
@@ -57,8 +61,10 @@ fn ipv6_addresses_work() {
     if !has_loopback("::1") {
         return;
     }
+
     let cluster = Cluster::of(3, 0).host("::1").boot();
     assert!(cluster.primary(0).starts_with("[::1]:"));
+
     let exporter = Exporter::start(&[cluster.primary(0)]);
     let samples =
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
@@ -72,8 +78,10 @@ fn cluster_is_found_through_a_unix_socket() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).conf("unixsocket redis.sock").boot();
     let seed = format!("unix://{}", cluster.file(cluster.primary(2), "redis.sock"));
+
     let exporter = Exporter::start(&[&seed]);
     let samples =
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
@@ -88,7 +96,9 @@ fn server_without_cluster_mode_is_reported() {
     if !available(&server()) {
         return;
     }
+
     let standalone = Standalone::start();
+
     let mut exporter = Exporter::start(&[&standalone.address]);
     let samples = exporter.fresh();
     let labels = [("redis_node", standalone.address.as_str()), ("error", "unsupported")];
@@ -103,6 +113,7 @@ fn exits_successfully_on_sigterm() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(1, 0).boot();
     let exporter = Exporter::start(&[cluster.primary(0)]);
     assert!(exporter.terminate().success());

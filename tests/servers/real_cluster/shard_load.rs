@@ -16,10 +16,12 @@ fn load_errors_and_settings_are_those_of_the_application_alone() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(1, 1).boot();
     let node = cluster.primary(0);
     let _application = Application::start(node, &[&["SET", "a", "1"], &["LPOP", "a"]]);
     let exporter = Exporter::start(&[node]);
+
     await_that("half of the requests fail", || {
         read_shard(&exporter)["failed_ratio"].as_f64().is_some_and(|ratio| (0.45..0.55).contains(&ratio))
     });
@@ -30,11 +32,11 @@ fn load_errors_and_settings_are_those_of_the_application_alone() {
     for command in read_shard(&exporter)["commands"].as_array().unwrap() {
         assert!(command["command"] == "set" || command["command"] == "lpop", "{command}");
     }
+
     let text = exporter.text();
-    let errors =
-        Vec::from_iter(text.lines().filter(|line| {
-            line.starts_with("rediscluster_node_request_errors_total") && !line.ends_with(" 0")
-        }));
+    let is_counted_error =
+        |line: &&str| line.starts_with("rediscluster_node_request_errors_total") && !line.ends_with(" 0");
+    let errors = Vec::from_iter(text.lines().filter(is_counted_error));
     assert!(errors.len() == 1 && errors[0].contains("WRONGTYPE"), "{errors:?}");
 
     for node in cluster.nodes() {

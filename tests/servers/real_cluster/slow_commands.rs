@@ -10,7 +10,8 @@ const SLOW: &str = "rediscluster_node_slow_commands_total";
 /// Adds entries to a slow log. In a transaction, no command of the exporter comes in between. The first CONFIG SET is logged, too.
 fn log(node: &str, count: usize) {
     let mut client = std::net::TcpStream::connect(node).unwrap();
-    let (set, pings) = ("CONFIG SET slowlog-log-slower-than", "PING\r\n".repeat(count - 1));
+    let set = "CONFIG SET slowlog-log-slower-than";
+    let pings = "PING\r\n".repeat(count - 1);
     client.write_all(format!("MULTI\r\n{set} 0\r\n{pings}{set} -1\r\nEXEC\r\nQUIT\r\n").as_bytes()).unwrap();
     client.read_to_end(&mut Vec::new()).unwrap();
 }
@@ -20,12 +21,14 @@ fn each_slow_command_counts_once_with_a_full_log_a_reset_and_a_restart() {
     if !available(&server()) {
         return;
     }
+
     let shape = Cluster::of(3, 0).conf("slowlog-max-len 2").conf("slowlog-log-slower-than -1");
     let cluster = shape.conf("user monitor on >secret +@all -acl").node_timeout_ms(60_000).boot();
     let node = cluster.primary(0);
     log(node, 7);
     log(cluster.primary(2), 7);
     cluster.cli(cluster.primary(2), &["SLOWLOG", "RESET"]);
+
     let exporter =
         Exporter::with_file(&format!("clusters: [{{name: e2e, seeds: ['redis://monitor:secret@{node}']}}]"));
     let labels = [("redis_node", node)];
@@ -33,10 +36,12 @@ fn each_slow_command_counts_once_with_a_full_log_a_reset_and_a_restart() {
         exporter.until(&format!("{count} slow commands"), |it| it.find(SLOW, &labels) == Some(count))
     };
     await_count(0.0);
+
     log(node, 50);
     cluster.cli(node, &["SLOWLOG", "RESET"]);
     log(node, 1);
     await_count(51.0);
+
     cluster.kill(node);
     cluster.start(node);
     log(node, 5);
@@ -57,11 +62,13 @@ fn check_causes_no_refusal_and_the_counter_follows_a_later_permission() {
     if !available(&server()) {
         return;
     }
+
     let shape = Cluster::of(3, 0).conf("slowlog-log-slower-than -1").node_timeout_ms(60_000);
     let cluster = shape.conf("user monitor on >secret +@all -slowlog +slowlog|len").boot();
     for node in cluster.nodes() {
         log(node, 2);
     }
+
     let has_refused = |node: &&String| cluster.cli(node, &["ACL", "LOG"]).contains("slowlog");
     let seed = format!("redis://monitor:secret@{}", cluster.primary(0));
     // With these limits, a busy machine is no reason to read a log.
@@ -97,6 +104,7 @@ fn log_is_read_on_the_connection_of_the_polls_where_connections_are_limited() {
     if !available(&server()) {
         return;
     }
+
     for (maxclients, keys) in [(10_000, "connection_probes: false, stall_pings: false"), (20, "")] {
         let shape = Cluster::of(3, 0).conf("slowlog-log-slower-than -1").node_timeout_ms(60_000);
         let cluster = shape.conf(&format!("maxclients {maxclients}")).boot();

@@ -48,11 +48,14 @@ fn tls_only_cluster_works_and_certificate_errors_are_reported() {
     if !available(&server()) {
         return;
     }
-    let (authority, other_authority) = (Authority::new(), Authority::new());
+
+    let authority = Authority::new();
+    let other_authority = Authority::new();
     let shape = with_certificates(Cluster::of(3, 1), &authority).conf("port 0").conf("tls-port {port}");
     let (certificate, key) = authority.issue("client", "monitor");
     let path = |file: &str| authority.path(file).display().to_string();
-    let (certificate, key) = (certificate.display().to_string(), key.display().to_string());
+    let certificate = certificate.display().to_string();
+    let key = key.display().to_string();
     let ca = path("ca.pem");
     let options = format!("--tls --cacert {ca} --cert {certificate} --key {key} --sni {NAME}");
     let cluster = shape.cli_options(&options).boot();
@@ -82,8 +85,10 @@ fn tls_only_cluster_works_and_certificate_errors_are_reported() {
 
     cluster.all(&["CONFIG", "SET", "tls-auth-clients", "no"]);
     assert_reachable(&exporter, cluster.nodes());
+
     exporter.reload(&yaml(&seed, "insecure_skip_verify: true"));
     assert_reachable(&exporter, cluster.nodes());
+
     // The scheme `rediss` and the key `tls` mean the same; one of them is enough.
     exporter.reload(&yaml(address, &format!("ca_file: {ca}, server_name: {NAME}")));
     assert_reachable(&exporter, cluster.nodes());
@@ -91,8 +96,10 @@ fn tls_only_cluster_works_and_certificate_errors_are_reported() {
     let other = other_authority.path("ca.pem").display().to_string();
     let wrong = Exporter::with_file(&yaml(&seed, &format!("ca_file: {other}, server_name: {NAME}")));
     assert_tls_error(&wrong, address, "UnknownIssuer");
+
     let nameless = Exporter::with_file(&yaml(&seed, &format!("ca_file: {ca}")));
     assert_tls_error(&nameless, address, "not valid for name");
+
     let plain = Exporter::start(&[address]);
     let samples = plain.fresh();
     assert_eq!(samples.value("rediscluster_up", &[]), 0.0);
@@ -104,17 +111,15 @@ fn tls_and_plain_ports_work_at_the_same_time() {
     if !available(&server()) {
         return;
     }
+
     let authority = Authority::new();
     let shape = with_certificates(Cluster::of(3, 0), &authority);
     let cluster = shape.conf("tls-port {spare}").conf("tls-auth-clients no").boot();
-    let behind_tls: Vec<_> = cluster
-        .nodes()
-        .iter()
-        .map(|node| {
-            let reply = cluster.cli(node, &["CONFIG", "GET", "tls-port"]);
-            format!("127.0.0.1:{}", reply.lines().nth(1).expect("a value"))
-        })
-        .collect();
+    let mut behind_tls = Vec::new();
+    for node in cluster.nodes() {
+        let reply = cluster.cli(node, &["CONFIG", "GET", "tls-port"]);
+        behind_tls.push(format!("127.0.0.1:{}", reply.lines().nth(1).expect("a value")));
+    }
 
     let plain = Exporter::start(&[cluster.primary(1)]);
     assert_reachable(&plain, cluster.nodes());

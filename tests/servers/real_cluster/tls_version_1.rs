@@ -8,8 +8,8 @@ use crate::common::real_servers::{Cluster, available, server};
 /// Returns the output of a script, in which `$0` is the exporter.
 fn run_in(directory: &Path, script: &str) -> String {
     let arguments = ["-c", &format!("exec 2>&1; {script}"), env!("CARGO_BIN_EXE_redis-cluster-exporter")];
-    String::from_utf8(Command::new("sh").args(arguments).current_dir(directory).output().unwrap().stdout)
-        .unwrap()
+    let output = Command::new("sh").args(arguments).current_dir(directory).output().unwrap();
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[test]
@@ -17,22 +17,27 @@ fn certificate_works_without_verification_and_the_advice_issues_it_again() {
     if !available(&server()) {
         return;
     }
+
     let directory = tempfile::tempdir().unwrap();
-    let (run, path) = (|script: &str| run_in(directory.path(), script), directory.path().display());
+    let run = |script: &str| run_in(directory.path(), script);
+    let path = directory.path().display();
     run("openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.crt -subj /CN=authority -days 900
          openssl req -newkey rsa:2048 -nodes -keyout redis.key -subj /CN=cache |
          openssl x509 -req -CA ca.crt -CAkey ca.key -CAcreateserial -days 365 -out redis.crt");
+
     let mut shape = Cluster::of(3, 0).conf("port 0").conf("tls-port {port}").conf("tls-cluster yes");
     for (setting, file) in [("ca-cert", "ca.crt"), ("cert", "redis.crt"), ("key", "redis.key")] {
         shape = shape.conf(&format!("tls-{setting}-file {path}/{file}"));
     }
     let options = format!("--tls --cacert {path}/ca.crt --cert {path}/redis.crt --key {path}/redis.key");
     let cluster = shape.cli_options(&options).boot();
+
     let call = |command: &str, flag: &str| {
         let files =
             "--cluster.tls.ca-file ca.crt --cluster.tls.cert-file redis.crt --cluster.tls.key-file redis.key";
         run(&format!("\"$0\" {command} {} {files} {flag}; echo exit $?", cluster.primary(0)))
     };
+
     for protocol in ["TLSv1.2", "TLSv1.3"] {
         cluster.all(&["CONFIG", "SET", "tls-protocols", protocol]);
         for (command, expected) in [("check", "3 of 3 nodes"), ("repair close-slots", "exit 0")] {
@@ -40,10 +45,12 @@ fn certificate_works_without_verification_and_the_advice_issues_it_again() {
             assert!(output.contains(expected), "{protocol}: {output}");
         }
     }
+
     let [report, refusal] = ["check", "repair close-slots"].map(|command| call(command, ""));
     assert!(!report.contains("server_name"), "{report}");
     let command = &report[report.find("echo subjectAltName").expect(&report)..].lines().next().unwrap();
     assert!(refusal.contains(command), "{refusal}");
+
     run(&command.replace("10.0.0.1", "127.0.0.1"));
     cluster.all(&["CONFIG", "SET", "tls-cert-file", &format!("{path}/new.crt")]);
     let verified = call("check", "");

@@ -15,13 +15,16 @@ fn open_slot_is_reported_until_it_is_closed() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
     // `{06S}` hashes to slot 0, which the first primary owns.
     assert_eq!(cluster.cli(source, &["CLUSTER", "KEYSLOT", "{06S}"]), "0");
     for key in ["{06S}a", "{06S}b", "{06S}c"] {
         assert_eq!(cluster.cli(source, &["SET", key, "1"]), "OK");
     }
+
     let exporter = Exporter::start(&[source]);
     let open = [("mechanism", "setslot")];
     let samples =
@@ -64,7 +67,9 @@ fn check_open_slot(seed: &str, meanwhile: impl FnOnce()) -> String {
     command.env_clear().args(["check", "--poll.interval", "1s", seed]);
     let mut check = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut errors = BufReader::new(check.stderr.take().unwrap()).lines().map(Result::unwrap);
-    assert!(errors.any(|line| line.contains("a slot is open. Waiting up to 30 s")));
+    let is_waiting = errors.any(|line| line.contains("a slot is open. Waiting up to 30 s"));
+    assert!(is_waiting);
+
     meanwhile();
     String::from_utf8(check.wait_with_output().unwrap().stdout).unwrap()
 }
@@ -74,8 +79,10 @@ fn check_tells_an_abandoned_migration_from_one_that_pauses() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
     assert_eq!(cluster.cli(source, &["MSET", "{06S}a", "1", "{06S}b", "1"]), "OK");
     assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", "0", "IMPORTING", &id(&cluster, source)]), "OK");
     assert_eq!(cluster.cli(source, &["CLUSTER", "SETSLOT", "0", "MIGRATING", &id(&cluster, target)]), "OK");
@@ -84,6 +91,7 @@ fn check_tells_an_abandoned_migration_from_one_that_pauses() {
     let move_key = || assert_eq!(cluster.cli(source, &["MIGRATE", host, port, "{06S}a", "0", "5000"]), "OK");
     let report = check_open_slot(source, move_key);
     assert!(report.contains("3 of 3 nodes") && !report.contains("P2 migration_stalled"), "{report}");
+
     let report = check_open_slot(source, || ());
     assert!(report.contains("P2 migration_stalled"), "{report}");
 }
@@ -93,6 +101,7 @@ fn different_slot_maps_are_reported() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).conf("cluster-require-full-coverage no").boot();
     let exporter = Exporter::start(&[cluster.primary(1)]);
     let samples =
@@ -117,8 +126,10 @@ fn series_of_a_removed_node_disappear() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
-    let (gone, stays) = (cluster.replica(2), cluster.primary(0));
+    let gone = cluster.replica(2);
+    let stays = cluster.primary(0);
     let exporter = Exporter::start(&[stays]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
 
@@ -143,6 +154,7 @@ fn new_node_is_reported_first_as_primary_then_as_replica() {
     if !available(&server()) {
         return;
     }
+
     let mut cluster = Cluster::of(3, 0).boot();
     let exporter = Exporter::start(&[cluster.primary(0)]);
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
@@ -177,6 +189,7 @@ fn node_with_a_new_address_keeps_its_identity() {
     if !available(&server()) {
         return;
     }
+
     let mut cluster = Cluster::of(3, 1).node_timeout_ms(30_000).boot();
     let old = cluster.replica(2).to_owned();
     let node = id(&cluster, &old);
@@ -185,11 +198,13 @@ fn node_with_a_new_address_keeps_its_identity() {
 
     cluster.kill(&old);
     exporter.until("it is down", |s| s.find("rediscluster_node_up", &[("redis_node", &old)]) == Some(0.0));
+
     let new = cluster.start_elsewhere(&old);
     let samples = exporter.until("it is up at its new address", |s| {
         s.find("rediscluster_node_up", &[("redis_node", &new)]) == Some(1.0)
     });
     assert_eq!(samples.label("rediscluster_node_info", &[("redis_node", &new)], "node_id"), node);
+
     await_that("every node has the new address", || {
         cluster.nodes().iter().all(|viewer| cluster.cli(viewer, &["CLUSTER", "NODES"]).contains(&new))
     });

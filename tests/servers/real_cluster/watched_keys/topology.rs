@@ -30,6 +30,7 @@ fn series_goes_on_through_failovers() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
     let primary = cluster.primary(0);
     let replica = cluster.replica(0);
@@ -67,6 +68,7 @@ fn series_follow_each_step_of_a_migration_and_its_redirects_are_not_counted() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let source = cluster.primary(0);
     let target = cluster.primary(1);
@@ -121,6 +123,7 @@ fn redirects_are_followed_with_a_host_name_and_without_a_host() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).conf("cluster-announce-hostname localhost").boot();
     let source = cluster.primary(0);
     fill_stream(&cluster, source, "orders");
@@ -142,6 +145,7 @@ fn key_on_a_dead_target_is_not_read_from_another_node_that_imports_its_slot() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).conf("cluster-require-full-coverage no").boot();
     fill_stream(&cluster, cluster.primary(0), "orders");
     let exporter = start_exporter(&cluster, &["orders", "celery"]);
@@ -158,6 +162,7 @@ fn keys_of_a_dead_shard_have_no_series_and_the_others_keep_theirs() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0)
         .conf("cluster-require-full-coverage no")
         .conf("appendonly yes")
@@ -169,7 +174,8 @@ fn keys_of_a_dead_shard_have_no_series_and_the_others_keep_theirs() {
     cluster.kill(cluster.primary(0));
     await_orders(&exporter, false);
     let samples = exporter.until("the peers flag the primary", |samples| {
-        samples.find("rediscluster_slots_uncovered", &[("reason", "owner_failed")]) > Some(0.0)
+        let uncovered = samples.find("rediscluster_slots_uncovered", &[("reason", "owner_failed")]);
+        uncovered.is_some_and(|slots| slots > 0.0)
     });
     assert_eq!(["orders", "celery", "jobs"].map(|key| find_length(&samples, key)), [None, None, Some(0.0)]);
     assert_eq!(samples.all(PENDING, &[]).count(), 0);
@@ -183,6 +189,7 @@ fn reload_adds_and_removes_keys_and_no_counter_jumps() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 0).boot();
     let seed = cluster.primary(0);
     fill_stream(&cluster, seed, "orders");
