@@ -40,6 +40,7 @@ fn assert_current_time(exporter: &Exporter, samples: &Samples, ahead: f64) {
         "the configuration",
         samples.value("rediscluster_exporter_config_last_reload_success_timestamp_seconds", &[]),
     );
+
     let cluster = &json(exporter, &format!("/api/v1/clusters/{CLUSTER}"))["clusters"][0];
     is_near("the check results", cluster["judged_at"].as_f64().expect("a number"));
     assert_eq!(cluster["stale"], false);
@@ -52,6 +53,7 @@ fn assert_current_time(exporter: &Exporter, samples: &Samples, ahead: f64) {
 fn assert_unaffected(exporter: &Exporter, ahead: f64, happened: &[Value]) {
     let polls = |samples: &Samples| cluster_metric(samples, POLLS, CLUSTER).expect("it is configured");
     let begin = polls(&exporter.scrape());
+
     exporter.until("two more polls", |samples| {
         assert_eq!(cluster_metric(samples, REACHABLE, CLUSTER), Some(3.0));
         assert_eq!(samples.all("rediscluster_node_up", &[]).count(), 3, "series of nodes are missing");
@@ -61,6 +63,7 @@ fn assert_unaffected(exporter: &Exporter, ahead: f64, happened: &[Value]) {
         assert_current_time(exporter, samples, ahead);
         polls(samples) >= begin + 2.0
     });
+
     assert_eq!(events(exporter).len(), happened.len(), "a finding was opened or closed");
 }
 
@@ -71,15 +74,19 @@ fn changed_wall_clock_changes_only_the_shown_times() {
     let interval = ["--poll.interval", "1s", "--poll.timeout", "900ms", &*seed];
     let Some(exporter) = Exporter::with_wall_clock("+0", &interval) else { return };
     wait_until_reachable(&exporter, CLUSTER);
+
     fleet.deviate(1, Deviation::Silent);
     exporter.until("one node is missing", |samples| cluster_metric(samples, REACHABLE, CLUSTER) == Some(2.0));
+
     fleet.deviate(1, Deviation::None);
     exporter.until("rates are known", |samples| {
         cluster_metric(samples, REACHABLE, CLUSTER) == Some(3.0)
             && samples.value("rediscluster_check_unknown", &[("check", "redirect_storm")]) == 0.0
     });
+
     let happened = events(&exporter);
     assert!(!happened.is_empty());
+
     for ahead in [0.0, 60.0, 86_400.0, -3600.0] {
         exporter.set_wall_clock(&format!("{ahead:+}"));
         assert_unaffected(&exporter, ahead, &happened);
@@ -91,9 +98,11 @@ fn shows_the_right_time_after_a_start_in_1970() {
     let fleet = start_clusters(1);
     let seed = fleet.address(0).to_string();
     let Some(exporter) = Exporter::with_wall_clock("@1970-01-01 00:00:30", &[&seed]) else { return };
+
     let samples = wait_until_reachable(&exporter, CLUSTER);
     let shown = samples.value("rediscluster_poll_timestamp_seconds", &[]);
     assert!(shown < 86_400.0 * 2.0, "{shown}: wanted the time of the wrong clock");
+
     exporter.set_wall_clock("+0");
     assert_current_time(&exporter, &exporter.scrape(), 0.0);
 }

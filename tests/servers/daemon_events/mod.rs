@@ -41,16 +41,20 @@ fn wait_until_keys_counted(exporter: &Exporter, cluster: &str) -> Samples {
     connected(exporter, cluster, 1)
 }
 
-/// The same, after so many poll loops of the cluster.
+/// Waits until every node has replied, and the cluster's `loops` poll loops have opened all their connections.
 fn connected(exporter: &Exporter, cluster: &str, loops: u32) -> Samples {
     wait_until_reachable(exporter, cluster);
     // The recorded statistics have a call of CLIENT PAUSE, so the first poll also leads to a CLIENT LIST.
     let connects = f64::from(2 * loops + 1) * NODES as f64;
-    exporter.until("all connections were opened", |s| cluster_metric(s, CONNECTS, cluster) >= Some(connects))
+    exporter.until("all connections were opened", |s| {
+        cluster_metric(s, CONNECTS, cluster).is_some_and(|opened| opened >= connects)
+    })
 }
 
 /// Waits for two more polls of a cluster.
 fn wait_for_polls(exporter: &Exporter, cluster: &str) -> Samples {
     let before = cluster_metric(&exporter.scrape(), POLLS, cluster).expect("it is configured");
-    exporter.until("two more polls", |s| cluster_metric(s, POLLS, cluster) >= Some(before + 2.0))
+    exporter.until("two more polls", |s| {
+        cluster_metric(s, POLLS, cluster).is_some_and(|polls| polls >= before + 2.0)
+    })
 }

@@ -26,16 +26,19 @@ fn restarts_the_loop_after_a_panic_without_affecting_other_clusters() {
     let exporter = Exporter::with_file(&clusters(&fleet, &[0, 1]));
     wait_until_reachable(&exporter, "c1");
     let before = wait_until_keys_counted(&exporter, "c0");
+
     exporter.panic_in(&["c0"]);
     let stale = exporter.until("the result of the cluster is stale", |samples| {
-        cluster_metric(samples, PANICS, "c0") >= Some(2.0)
+        cluster_metric(samples, PANICS, "c0").is_some_and(|panics| panics >= 2.0)
             && samples.all(NODE_UP, &[("redis_cluster", "c0")]).next().is_none()
     });
+
     assert_eq!(cluster_metric(&stale, "rediscluster_up", "c0"), Some(1.0), "the last verdict is removed");
     assert_eq!(samples_of(&stale, "c1"), 3, "the other cluster is affected");
     assert_eq!(cluster_metric(&stale, PANICS, "c1"), Some(0.0));
     let (code, text) = get(&exporter, "/-/healthy");
     assert_eq!((code, text.starts_with("healthy\n")), (200, true), "{text}");
+
     let log = exporter.log();
     let line = log.lines().find(|line| line.contains("the poll loop panicked")).expect("it is logged");
     assert!(line.contains("cluster=c0") && line.contains("a test wants"), "{line}");
@@ -44,6 +47,7 @@ fn restarts_the_loop_after_a_panic_without_affecting_other_clusters() {
     // A reload does not wait for the restart, and the restart does not wait for a reload.
     exporter.reload(&clusters(&fleet, &[0, 1, 2]));
     wait_until_reachable(&exporter, "c2");
+
     exporter.panic_in(&[]);
     let after = exporter.until("it is polled again", |samples| samples_of(samples, "c0") == 3);
     // A restarted loop would connect to all three nodes again. On a busy machine a single node may have missed a timeout.
@@ -59,10 +63,12 @@ fn restarts_without_history_when_polls_with_history_panic() {
     let fleet = start_clusters(1);
     let exporter = Exporter::with_file(&clusters(&fleet, &[0]));
     wait_until_reachable(&exporter, "c0");
+
     exporter.panic_in(&["c0 with history"]);
     // Every second start is without history and succeeds, so there are results between the panics.
     let panics = |samples: &_| cluster_metric(samples, PANICS, "c0");
-    exporter.until("it has panicked three times", |samples| panics(samples) >= Some(3.0));
+    exporter
+        .until("it has panicked three times", |samples| panics(samples).is_some_and(|panics| panics >= 3.0));
     wait_for_polls(&exporter, "c0");
     wait_for_polls(&exporter, "c0");
 }
@@ -71,14 +77,18 @@ fn restarts_without_history_when_polls_with_history_panic() {
 fn becomes_ready_and_stops_quickly_while_a_loop_always_panics() {
     let fleet = start_clusters(2);
     let exporter = Exporter::with_file(&clusters(&fleet, &[1]));
+
     exporter.panic_in(&["c0"]);
     exporter.reload(&clusters(&fleet, &[0, 1]));
-    exporter
-        .until("the first poll has panicked", |samples| cluster_metric(samples, PANICS, "c0") >= Some(3.0));
+    exporter.until("the first poll has panicked", |samples| {
+        cluster_metric(samples, PANICS, "c0").is_some_and(|panics| panics >= 3.0)
+    });
+
     assert_eq!(get(&exporter, "/-/ready"), (200, "ready\n".to_owned()));
     let (code, text) = get(&exporter, "/-/healthy");
     assert_eq!((code, text.contains("\"c0\" panicked and is started again in ")), (200, true), "{text}");
     wait_for_polls(&exporter, "c1");
+
     // By now the loop waits two seconds before a restart; the exit must not wait for it.
     assert!(exporter.terminate().success());
 }

@@ -27,7 +27,7 @@ const BY_LINKS: [&str; 4] = [
 
 const OFFSET: &str = "rediscluster_node_replication_offset_bytes";
 
-/// Metrics that a node has while it does not reply.
+/// Metrics that a node keeps while it does not reply.
 const LEFT: [&str; 4] = [
     "rediscluster_node_ask_error",
     "rediscluster_node_name_info",
@@ -35,8 +35,8 @@ const LEFT: [&str; 4] = [
     "rediscluster_node_up",
 ];
 
-/// Metrics that it may have as well: the response time of its last invalid reply, and the lag of a replica, which its
-/// primary reports.
+/// Metrics that a node may also keep while it does not reply: the response time of its last invalid reply, and the lag of a
+/// replica, which its primary reports.
 const MAY_BE_LEFT: [&str; 8] = [
     "rediscluster_node_finding_start_timestamp_seconds",
     "rediscluster_node_replication_lag_limit_bytes",
@@ -51,7 +51,7 @@ const MAY_BE_LEFT: [&str; 8] = [
 /// Metrics of a node that replies to every command with an error.
 const REFUSALS: [&str; 2] = ["rediscluster_node_probe_up", "rediscluster_node_probe_duration_seconds"];
 
-/// Error kinds of such nodes.
+/// Error kinds of nodes that reply to every command with an error.
 const REFUSING: [&str; 2] = ["loading", "busy"];
 
 /// On which connection a fault begins.
@@ -83,27 +83,31 @@ impl FaultTest {
             reachable(s) == nodes as f64
                 && s.all("rediscluster_node_connect_duration_seconds", &[]).count() == nodes
         });
+
         this.whole = this.settled_series(samples);
         this
     }
 
-    /// The series, once two polls have given the same. Some, such as how busy a node is, need more than one poll.
+    /// Waits until two polls have the same series, and returns them. Some, such as how busy a node is, need more than one poll.
     fn settled_series(&self, mut before: Samples) -> Series {
         let polled_at = |samples: &Samples| samples.value("rediscluster_poll_timestamp_seconds", &[]);
         let until = Instant::now() + HANGS;
         loop {
             let after = self.exporter.until("another poll", |s| polled_at(s) > polled_at(&before));
-            let (old, new) = (self.series(&before), self.series(&after));
+            let old = self.series(&before);
+            let new = self.series(&after);
+
             let changed: Vec<_> = old.symmetric_difference(&new).collect();
             if changed.is_empty() {
                 return new;
             }
+
             assert!(Instant::now() < until, "series of a healthy cluster keep changing: {changed:?}");
             before = after;
         }
     }
 
-    /// The same, without waiting for the nodes.
+    /// Starts an exporter with one node as its seed, and does not wait until it has found the others.
     pub(super) fn start_without_waiting(served: Served, seed: &str) -> Self {
         let dir = TempDir::with_prefix("rce-faults-").expect("temporary directory");
         let file = dir.path().join("config.yaml");
@@ -115,6 +119,7 @@ impl FaultTest {
         // One process replies for all nodes, so on a busy machine the last of them are slow.
         let limits = "defaults: { limits: { slow_reply_seconds: 5s } }\n";
         std::fs::write(&file, poll + limits).expect("configuration");
+
         let file = ["--config.file", file.to_str().expect("UTF-8")];
         let pace = ["--poll.interval", interval, "--poll.timeout", timeout];
         let exporter = Exporter::start(&[&file[..], &pace, &[&*served.seed(seed)]].concat());
@@ -156,7 +161,13 @@ impl FaultTest {
     ) -> Samples {
         self.round += 1;
         let offset = 1_000_000 + 1000 * self.round;
-        self.served.change(|cluster| cluster.names().iter().fold(cluster, |c, name| c.offset(name, offset)));
+        self.served.change(|mut cluster| {
+            for name in cluster.names() {
+                cluster = cluster.offset(&name, offset);
+            }
+            cluster
+        });
+
         let labels: Vec<String> = of.iter().map(|name| self.served.label(name)).collect();
         let begun = Instant::now();
         let tells = |s: &Samples, label: &String| {
@@ -167,6 +178,7 @@ impl FaultTest {
             self.assert_cluster_series_exist(s);
             labels.iter().all(|label| tells(s, label)) && holds(s)
         });
+
         timing.fresh.push(begun.elapsed());
         samples
     }
@@ -186,6 +198,7 @@ impl FaultTest {
                 name.ends_with("_total") || name.starts_with("rediscluster_check_")
             }
         };
+
         let gone =
             self.whole.difference(&now).filter(|(name, labels)| !is_of_node(labels) && is_expected(name));
         let gone: Vec<_> = gone.collect();
@@ -287,6 +300,7 @@ impl Timing {
             if holds(&samples) {
                 return samples;
             }
+
             assert!(Instant::now() < until, "not within {HANGS:?}: {what}\n{text}\n{}", exporter.log());
             std::thread::sleep(Duration::from_millis(200));
         }
@@ -319,12 +333,14 @@ fn series(samples: &Samples, small: bool) -> Series {
         "rediscluster_problem_",
         "rediscluster_node_finding_",
     ];
+
     let tells = |name: &str| {
         name.starts_with("rediscluster_") && !others.iter().any(|prefix| name.starts_with(prefix))
     };
     let in_turn = |name: &str, labels: &Labels| {
         BY_LINKS.contains(&name) || labels.get("probe").is_some_and(|command| command == "cluster_links")
     };
+
     let of_cluster =
         samples.iter().filter(|(name, labels, _)| tells(name) && (small || !in_turn(name, labels)));
     // A node that has hung had a stall, whose finding outlasts the fault.

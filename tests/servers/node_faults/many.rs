@@ -19,21 +19,25 @@ pub(super) fn affect_no_other_node(
     kinds: &[&str],
 ) {
     let mut test = FaultTest::start(cluster, faulty[0]);
-    let (mut healthy, mut during) = (Timing::default(), Timing::default());
+    let mut healthy = Timing::default();
+    let mut during = Timing::default();
     let others = test.others(faulty);
     test.update_data(&test.served.names(), &mut healthy, |_| true);
 
     test.set_fault(faulty, fault, begins);
+
     for _ in 0..ROUNDS {
         let samples = test.update_data(&others, &mut during, |_| true);
         assert_eq!(samples.value("rediscluster_up", &[]), 1.0);
     }
+
     let samples = during.until(&test.exporter, "the faulty nodes are reported", |s| {
         faulty.iter().all(|name| test.is_out(s, name, kinds)) && others.len() as f64 == reachable(s)
     });
     assert_eq!(samples.value("rediscluster_nodes_known", &[]), (others.len() + faulty.len()) as f64);
     let told = |kind: &&str| samples.value("rediscluster_exporter_ask_errors_total", &[("error", *kind)]);
     assert!(kinds.iter().map(told).sum::<f64>() >= faulty.len() as f64, "its errors are counted");
+
     test.report(title, kinds, &healthy, &during);
 
     test.clear_fault(faulty, begins);
@@ -52,7 +56,7 @@ fn two_hang_at_once() {
     );
 }
 
-/// More than are queried at the same time.
+/// More nodes hang than are queried at the same time.
 #[test]
 fn five_of_six_hang() {
     affect_no_other_node(
@@ -65,7 +69,7 @@ fn five_of_six_hang() {
     );
 }
 
-/// The same with the default concurrency limit.
+/// More nodes hang than the default concurrency limit allows to be queried at the same time.
 #[test]
 #[ignore = "a debug build takes half a minute of a core for a hundred nodes: make test-release"]
 fn seventy_of_a_hundred_hang() {
@@ -87,8 +91,10 @@ fn all_hang_and_come_back() {
     let mut test = FaultTest::start(Cluster::healthy(3, 1), "m1");
     let names = test.served.names();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let (mut healthy, mut during) = (Timing::default(), Timing::default());
+    let mut healthy = Timing::default();
+    let mut during = Timing::default();
     test.update_data(&test.served.names(), &mut healthy, |_| true);
+
     test.set_fault(&names, Fault::Hang, FaultBegins::OnOpenConnection);
     let out = |test: &FaultTest, during: &mut Timing, since: f64| {
         during.until(&test.exporter, "no node replies", |s| {
@@ -97,6 +103,7 @@ fn all_hang_and_come_back() {
                 && names.iter().all(|name| test.is_out(s, name, &["timeout"]))
         })
     };
+
     let mut last = 0.0;
     for _ in 0..ROUNDS {
         let samples = out(&test, &mut during, last);
@@ -106,7 +113,9 @@ fn all_hang_and_come_back() {
         assert_eq!(samples.value("rediscluster_nodes_known", &[]), 6.0);
         assert_eq!(samples.find("rediscluster_slots_covered", &[]), None);
     }
+
     test.report("all_hang", &["timeout"], &healthy, &during);
+
     test.clear_fault(&names, FaultBegins::OnOpenConnection);
     test.assert_recovered(&mut Timing::default());
 }
@@ -115,7 +124,10 @@ fn all_hang_and_come_back() {
 fn cluster_that_hangs_at_the_start_is_found_later() {
     let served = Served::start(Cluster::healthy(3, 1));
     let names = served.names();
-    names.iter().for_each(|name| served.node(name).set_fault(Fault::Hang));
+    for name in &names {
+        served.node(name).set_fault(Fault::Hang);
+    }
+
     let mut test = FaultTest::start_without_waiting(served, "m1");
     let samples = test.exporter.until("the seed is reported", |s| {
         let error = [("redis_node", &*test.served.label("m1")), ("error", "timeout")];
@@ -124,7 +136,11 @@ fn cluster_that_hangs_at_the_start_is_found_later() {
     assert_eq!(samples.value("rediscluster_up", &[]), 0.0);
     assert_eq!(samples.find("rediscluster_slots_covered", &[]), None);
     assert_eq!(samples.find("rediscluster_nodes_known", &[]), None);
-    names.iter().for_each(|name| test.served.node(name).clear_fault());
+
+    for name in &names {
+        test.served.node(name).clear_fault();
+    }
+
     let samples = test.update_data(&names, &mut Timing::default(), |s| reachable(s) == 6.0);
     assert_eq!(samples.value("rediscluster_slots_covered", &[]), 16384.0);
     assert_eq!(samples.all("rediscluster_node_ask_error", &[]).count(), 0);

@@ -35,8 +35,10 @@ fn without_the_right_for_config_a_node_is_up() {
     let up = |s: &Samples, command_id| {
         s.find("rediscluster_node_probe_up", &[("redis_node", &*label), ("probe", command_id)])
     };
-    let (mut healthy, mut during) = (Timing::default(), Timing::default());
+    let mut healthy = Timing::default();
+    let mut during = Timing::default();
     test.update_data(&test.served.names(), &mut healthy, |_| true);
+
     test.set_fault(&["m1"], Fault::NoPerm(&["CONFIG"]), FaultBegins::OnOpenConnection);
     // CONFIG GET is a slow command: the refusal is seen when it is sent next, and remains while all others go on.
     for _ in 0..2 {
@@ -49,7 +51,9 @@ fn without_the_right_for_config_a_node_is_up() {
         }
         assert_eq!(missing(&whole, &test.names_of(&samples, "m1")), BY_CONFIG);
     }
+
     test.report("without_config", &["up"], &healthy, &during);
+
     test.clear_fault(&["m1"], FaultBegins::OnNextConnection);
     test.assert_recovered(&mut Timing::default());
 }
@@ -78,17 +82,22 @@ fn metrics_from_info_remain(title: &str, fault: Fault, begins: FaultBegins, kind
     let mut test = FaultTest::start(Cluster::healthy(3, 1), "m1");
     let whole = test.names_of(&test.exporter.scrape(), "m1");
     let others = test.others(&["m1"]);
-    let (mut healthy, mut during) = (Timing::default(), Timing::default());
+    let mut healthy = Timing::default();
+    let mut during = Timing::default();
     test.update_data(&test.served.names(), &mut healthy, |_| true);
+
     test.set_fault(&["m1"], fault, begins);
     for _ in 0..2 {
         test.update_data(&others, &mut during, |_| true);
     }
+
     let samples = during.until(&test.exporter, "the node is reported", |s| {
         test.is_down(s, "m1", &[kind]) && missing(&whole, &test.names_of(s, "m1")) == BY_CLUSTER
     });
     assert_eq!(reachable(&samples), 5.0);
+
     test.report(title, &[kind], &healthy, &during);
+
     test.clear_fault(&["m1"], begins);
     test.assert_recovered(&mut Timing::default());
 }

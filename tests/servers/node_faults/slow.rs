@@ -21,13 +21,16 @@ fn polls_go_on_while_keys_of_a_slow_primary_are_counted() {
         served.node(&name).set_reply("CLUSTER COUNTKEYSINSLOT", Reply::Int(0));
     }
     served.node("m1").set_fault(Fault::Slow(Duration::from_secs(1)));
+
     let pace = ["--poll.interval", "2s", "--poll.timeout", "1900ms"];
     let exporter = Exporter::start(&[&pace[..], &[&*served.seed("m1")]].concat());
     exporter.until("all nodes reply", |samples| reachable(samples) == 6.0);
+
     let is_counted = |(node, slot): (&str, &str)| {
         let last = format!("CLUSTER COUNTKEYSINSLOT {slot}");
         served.node(node).commands().contains(&last)
     };
+
     let mut polls = 0;
     while polls < 6 || !LAST.into_iter().all(is_counted) {
         exporter.until("a new result, in good health", |samples| {

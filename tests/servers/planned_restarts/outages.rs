@@ -7,8 +7,8 @@ use serde_json::Value as Json;
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
 
-/// Longer than a failover takes with this node timeout.
 const NODE_TIMEOUT_MS: u32 = 1500;
+/// Longer than a failover takes with [`NODE_TIMEOUT_MS`].
 const LONGER_THAN_A_FAILOVER: Duration = Duration::from_secs(8);
 
 /// The reasons against stopping these nodes, as the exporter gives them.
@@ -46,6 +46,7 @@ fn stopped_primary_and_stopped_shard_cost_their_slots() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = boot("appendonly no");
     let shard = [cluster.primary(0), cluster.replica(0)];
     assert!(is_served(&cluster, &shard));
@@ -66,12 +67,15 @@ fn last_candidate_is_needed_while_its_primary_fails() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = boot("appendonly no");
     let shard = [cluster.primary(0), cluster.replica(0)];
+
     cluster.kill(shard[0]);
     await_that("peers flag the primary, and the replica has not taken over yet", || {
         reasons(&exporter, &shard[1..]).contains(&"last_candidate".to_owned())
     });
+
     cluster.kill(shard[1]);
     assert_not_served_for(LONGER_THAN_A_FAILOVER, &cluster, &shard);
 }
@@ -82,11 +86,15 @@ fn without_quorum_no_replica_takes_over() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = boot("appendonly no");
     let stopped = [cluster.primary(0), cluster.primary(1)];
     let expected = ["failover_needed", "failover_needed", "quorum_lost"];
     assert_eq!(reasons(&exporter, &stopped), expected);
-    stopped.iter().for_each(|node| cluster.kill(node));
+
+    for node in &stopped {
+        cluster.kill(node);
+    }
     assert_not_served_for(LONGER_THAN_A_FAILOVER, &cluster, &[cluster.replica(0)]);
 }
 
@@ -96,8 +104,10 @@ fn primary_with_too_few_replicas_refuses_writes() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = boot("min-replicas-to-write 1");
     assert_eq!(reasons(&exporter, &[cluster.replica(0)]), ["writes_refused"]);
+
     cluster.kill(cluster.replica(0));
     await_that("writes are refused", || {
         cluster.cli(cluster.primary(0), &["SET", "{06S}", "1"]).starts_with("NOREPLICAS")
@@ -110,18 +120,23 @@ fn migration_breaks_off_when_its_source_stops() {
     if !available(&server()) {
         return;
     }
+
     let (cluster, exporter) = boot("appendonly no");
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
+
     assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", "0", "IMPORTING", &id(&cluster, source)]), "OK");
     assert_eq!(cluster.cli(source, &["CLUSTER", "SETSLOT", "0", "MIGRATING", &id(&cluster, target)]), "OK");
     await_that("the exporter sees the migration", || {
         reasons(&exporter, &[source]) == ["failover_needed", "migration_open"]
     });
+
     cluster.kill(source);
     let new_owner = cluster.replica(0);
     await_that("the replica takes over", || {
         cluster.cli(new_owner, &["INFO", "replication"]).contains("role:master")
     });
+
     // The target still waits for keys, and the new owner does not send them. From Valkey 8 on replicas know open slots.
     let own_line = |node| cluster.myself(node).join(" ");
     assert!(own_line(target).contains("[0-<-"), "{}", own_line(target));

@@ -21,9 +21,8 @@ use crate::common::real_servers::{Cluster, available, await_that, cli_program, s
 /// The scripts that the manual recommends, by name.
 fn list_documented_scripts() -> Vec<(String, String)> {
     let mut scripts = Vec::new();
-    for entry in
-        std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy/scripts")).expect("scripts")
-    {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy/scripts");
+    for entry in std::fs::read_dir(directory).expect("scripts") {
         let entry = entry.expect("an entry");
         let script = std::fs::read_to_string(entry.path()).expect("a script");
         scripts.push((entry.file_name().into_string().expect("UTF-8"), script));
@@ -54,15 +53,17 @@ pub(super) struct Tools {
 impl Tools {
     pub(super) fn new(cluster: &Cluster) -> Self {
         let tools = Self { dir: TempDir::with_prefix("rce-tools-").expect("temporary directory") };
-        // Without this folder in PATH, which would make the script call itself for ever.
+        // The wrapper takes its own folder out of PATH, or it would call itself for ever.
         let cli = format!("#!/bin/sh\nPATH=${{PATH#*:}}\nexec {} \"$@\"\n", cli_program());
         tools.add("redis-cli", &cli);
         let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
         tools.add("redis-cluster-exporter", &format!("#!/bin/sh\nexec {program} \"$@\"\n"));
+
         for (name, script) in list_documented_scripts() {
             tools.add(&name, &script);
         }
-        // What `systemctl restart` does on a machine of its own.
+
+        // This script does what `systemctl restart` does on a machine of its own.
         let nodes =
             Path::new(&cluster.file(cluster.primary(0), "")).parent().expect("a directory").to_owned();
         let restart = format!(
@@ -94,6 +95,7 @@ impl Tools {
         let mut command = Command::new("timeout");
         let output = command.arg("300").arg(self.path(name)).args(arguments).env("PATH", path).output();
         let output = output.expect("the script");
+
         let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let text = text.concat();
         assert!(output.status.success(), "{name} {arguments:?}: {}\n{text}", output.status);
@@ -109,7 +111,8 @@ struct Observer {
 
 impl Observer {
     fn start(exporter: &Arc<Exporter>) -> Self {
-        let (end, exporter) = (Arc::<AtomicBool>::default(), Arc::clone(exporter));
+        let end = Arc::<AtomicBool>::default();
+        let exporter = Arc::clone(exporter);
         let ended = Arc::clone(&end);
         let thread = spawn(move || {
             let mut problems = Vec::new();
@@ -123,6 +126,7 @@ impl Observer {
                 }
                 sleep(Duration::from_millis(200));
             }
+
             problems.dedup();
             problems
         });
@@ -150,7 +154,10 @@ fn documented_script_restarts_all_nodes_without_a_failed_command() {
     if !available(&server()) || !available("jq") {
         return;
     }
-    list_versions("rolling-restart").iter().for_each(|script| restart_all_nodes(script));
+
+    for script in &list_versions("rolling-restart") {
+        restart_all_nodes(script);
+    }
 }
 
 fn restart_all_nodes(script: &str) {
@@ -159,16 +166,21 @@ fn restart_all_nodes(script: &str) {
     tools.add("rolling-restart", script);
     let exporter = Arc::new(Exporter::start(&[cluster.primary(0)]));
     let pids: Vec<u32> = cluster.nodes().iter().map(|node| cluster.pid(node)).collect();
-    let (observer, load) = (Observer::start(&exporter), LoadGenerator::start(cluster.nodes()));
+
+    let observer = Observer::start(&exporter);
+    let load = LoadGenerator::start(cluster.nodes());
+
     let restart = tools.path("restart-node");
     let output = tools.run("rolling-restart", &[cluster.primary(0), restart.to_str().expect("UTF-8")]);
     let result = load.sent_and_failures();
     report("planned restart", &result);
     let problems = observer.problems();
+
     assert!(problems.is_empty(), "{problems:#?}\n{output}");
     assert!(result.1.is_empty(), "failed commands: {:#?}\n{output}", result.1);
     let are_new = cluster.nodes().iter().zip(&pids).all(|(node, pid)| cluster.pid(node) != *pid);
     assert!(are_new, "not every node was restarted\n{output}");
+
     if is_full_run() {
         let load = LoadGenerator::start(cluster.nodes());
         for node in cluster.nodes() {
@@ -183,21 +195,28 @@ fn documented_hook_hands_over_before_a_primary_stops() {
     if !available(&server()) {
         return;
     }
-    list_versions("wait-ok-to-stop").iter().for_each(|script| hand_over_with_hook(script));
+
+    for script in &list_versions("wait-ok-to-stop") {
+        hand_over_with_hook(script);
+    }
 }
 
 fn hand_over_with_hook(script: &str) {
     let cluster = boot();
     let tools = Tools::new(&cluster);
     tools.add("wait-ok-to-stop", script);
+
     let exporter = Exporter::start(&[cluster.primary(0)]);
     let node = cluster.primary(0);
     let is_replica = || cluster.cli(node, &["INFO", "replication"]).contains("role:slave");
+
     let output = tools.run("wait-ok-to-stop", &[&exporter.address, CLUSTER, node]);
     assert!(is_replica(), "{output}");
     assert!(output.contains("failover_needed"), "{output}");
+
     // Now it may be stopped, and the script returns without a word.
     assert_eq!(tools.run("wait-ok-to-stop", &[&exporter.address, CLUSTER, node]), "");
+
     cluster.kill(node);
     await_that("the cluster serves all slots", || {
         cluster.cli(cluster.replica(0), &["CLUSTER", "INFO"]).contains("cluster_state:ok")

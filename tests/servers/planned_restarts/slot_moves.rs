@@ -31,10 +31,9 @@ fn carry_out(plan: &Json) {
     let mut first = batches.iter().take(1).flat_map(|batch| batch["commands"].as_array().expect("commands"));
     let proof = first.find_map(|line| line.as_str()?.strip_prefix("timeout 30 ")).expect("a proof");
     let proof = format!("timeout 1 {}", proof.replace("redis-cli", &cli_program()));
-    assert!(
-        !Command::new("sh").args(["-c", &proof]).status().expect("sh").success(),
-        "nothing has moved: {proof}"
-    );
+    let status = Command::new("sh").args(["-c", &proof]).status().expect("sh");
+    assert!(!status.success(), "nothing has moved: {proof}");
+
     for command in batches.iter().flat_map(|batch| batch["commands"].as_array().expect("commands")) {
         let command = command.as_str().expect("text").replace("redis-cli", &cli_program());
         let output = Command::new("timeout").args(["60", "sh", "-c", &command]).output().expect("sh");
@@ -43,8 +42,14 @@ fn carry_out(plan: &Json) {
     }
 }
 
-/// Slots and keys of each node.
-fn count(cluster: &Cluster) -> BTreeMap<String, (f64, f64)> {
+/// What a node holds.
+struct Holdings {
+    slots: f64,
+    keys: f64,
+}
+
+/// Counts the slots and keys of each node.
+fn count(cluster: &Cluster) -> BTreeMap<String, Holdings> {
     let of_node = |node: &String| {
         let row = cluster.myself(node);
         let slots = row.iter().skip(8).filter(|range| !range.starts_with('[')).map(|range| {
@@ -54,7 +59,7 @@ fn count(cluster: &Cluster) -> BTreeMap<String, (f64, f64)> {
         let slots: f64 = slots.sum();
         let keys: f64 = cluster.cli(node, &["DBSIZE"]).parse().expect("a number");
         // A primary that gives away its last slot becomes a replica.
-        (node.clone(), (slots, if slots > 0.0 { keys } else { 0.0 }))
+        (node.clone(), Holdings { slots, keys: if slots > 0.0 { keys } else { 0.0 } })
     };
     cluster.nodes().iter().map(of_node).collect()
 }
@@ -64,19 +69,24 @@ fn expect_promise_kept(cluster: &Cluster, plan: &Json) {
     let promised = plan["nodes"].as_array().expect("nodes").iter().map(|node| {
         let after = &node["after"];
         let number = |key: &str| after[key].as_f64().expect("a number");
-        (node["node"].as_str().expect("text").to_owned(), (number("slots"), number("keys")))
+        (
+            node["node"].as_str().expect("text").to_owned(),
+            Holdings { slots: number("slots"), keys: number("keys") },
+        )
     });
     let promised: BTreeMap<_, _> = promised.collect();
+
     await_that("all node tables have the new owners", || {
         let real = count(cluster);
-        promised.iter().all(|(node, (slots, _))| real[node].0 == *slots)
+        promised.iter().all(|(node, holdings)| real[node].slots == holdings.slots)
     });
     let real = count(cluster);
-    for (node, (_, keys)) in &promised {
-        let difference = (real[node].1 - keys).abs() / keys.max(1.0);
-        assert!(difference <= MAX_DIFFERENCE, "{node}: {keys} keys promised, {} there", real[node].1);
+    for (node, Holdings { keys, .. }) in &promised {
+        let difference = (real[node].keys - keys).abs() / keys.max(1.0);
+        assert!(difference <= MAX_DIFFERENCE, "{node}: {keys} keys promised, {} there", real[node].keys);
     }
-    assert_eq!(real.values().map(|(_, keys)| keys).sum::<f64>() as usize, KEYS, "a key was lost");
+
+    assert_eq!(real.values().map(|holdings| holdings.keys).sum::<f64>() as usize, KEYS, "a key was lost");
 }
 
 fn fill(cluster: &Cluster) {
@@ -85,10 +95,12 @@ fn fill(cluster: &Cluster) {
     command.args(["-c", "-h", host, "-p", port]).stdin(Stdio::piped()).stdout(Stdio::null());
     let mut client = command.spawn().expect("redis-cli");
     let mut input = client.stdin.take().expect("a pipe");
+
     for key in 0..KEYS {
         writeln!(input, "SET key:{key} {}", "x".repeat(100 + key % 400)).expect("written");
     }
     drop(input);
+
     assert!(client.wait().expect("its end").success());
 }
 
@@ -97,14 +109,17 @@ fn plans_reach_what_they_promise() {
     if !available(&server()) {
         return;
     }
+
     // Older servers move a hundred slots per second: with more primaries, each has fewer.
     let mut cluster = Cluster::of(8, 0).conf("maxmemory 256mb").boot();
     fill(&cluster);
+
     let new = cluster.add();
     cluster.meet(&new);
     await_that("all nodes know the new one", || {
         cluster.nodes().iter().all(|node| cluster.cli(node, &["CLUSTER", "NODES"]).lines().count() == 9)
     });
+
     let rebalance = (vec!["rebalance", "--by", "keys"], "rebalance by keys after adding a primary");
     let drain = (vec!["drain", &new], "drain");
     let is_full_run = std::env::var("MAINTENANCE").is_ok_and(|extent| extent == "full");

@@ -30,10 +30,13 @@ pub(super) fn cause_outage(fleet: &Fleet, node: usize, exporter: &Exporter, clus
 
 #[test]
 fn another_path_gets_the_history_in_memory_and_an_empty_one_ends_saving() {
-    let ((fleet, seed), old, new) = (simulate_cluster(), StateDirectory::new(), StateDirectory::new());
+    let (fleet, seed) = simulate_cluster();
+    let old = StateDirectory::new();
+    let new = StateDirectory::new();
     let clusters = [("e2e", seed.clone())];
     let exporter = Exporter::with_file(&config(old.path(), &clusters));
     cause_outage(&fleet, 1, &exporter, "e2e");
+
     exporter.reload(&config(new.path(), &clusters));
     await_that("the new directory is used", || new.file().exists() && !is_locked(&old, "e2e"));
     assert_complete(&old.file());
@@ -54,6 +57,7 @@ fn removed_cluster_is_saved_and_continues_when_it_is_added_again() {
     let directory = StateDirectory::new();
     let exporter = Exporter::with_file(&config(directory.path(), &clusters));
     cause_outage(&fleet, 4, &exporter, "b");
+
     exporter.reload(&config(directory.path(), &clusters[..1]));
     await_that("the lock is released", || !is_locked(&directory, "b"));
     assert!(is_locked(&directory, "a"));
@@ -73,10 +77,12 @@ fn each_name_gets_a_file_of_its_own_within_the_directory() {
     let fleet = Fleet::start(Shape { clusters: names.len(), primaries: 1, replicas: 0 }, 0).unwrap();
     let clusters = Vec::from_iter((0..names.len()).map(|at| (names[at], fleet.address(at).to_string())));
     let directory = StateDirectory::new();
+
     let exporter = Exporter::with_file(&config(directory.path(), &clusters));
     await_count(&exporter, SAVES, 6);
     stop(exporter);
     assert_eq!(directory.names().len(), 2 * names.len(), "{:?}", directory.names());
+
     let exporter = Exporter::with_file(&config(directory.path(), &clusters));
     assert_eq!(count_messages(&exporter.log(), "state_read"), names.len());
 }

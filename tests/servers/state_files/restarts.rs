@@ -18,7 +18,11 @@ use crate::common::state_directory::{
 };
 
 fn boot() -> Option<Cluster> {
-    available(&server()).then(|| Cluster::of(3, 0).boot())
+    if !available(&server()) {
+        return None;
+    }
+
+    Some(Cluster::of(3, 0).boot())
 }
 
 fn is_loss_due(samples: &Samples) -> bool {
@@ -33,13 +37,16 @@ fn events_of_loss(exporter: &Exporter) -> Vec<(Value, Value)> {
 
 #[test]
 fn keeps_an_open_data_loss_with_its_alert_and_its_event() {
-    let (Some(cluster), directory) = (boot(), StateDirectory::new()) else { return };
+    let Some(cluster) = boot() else { return };
+    let directory = StateDirectory::new();
     write_keys(&cluster);
     let exporter = directory.start(cluster.primary(0));
+
     lose_keys(&cluster);
     exporter.until("the alert is due", is_loss_due);
     let events = events_of_loss(&exporter);
     assert_eq!(events.len(), 1);
+
     stop(exporter);
     assert_eq!(directory.names(), [".e2e.state.lock", "e2e.state.json"]);
     assert_eq!(fs::metadata(directory.file()).unwrap().permissions().mode() & 0o777, 0o600);
@@ -53,26 +60,32 @@ fn keeps_an_open_data_loss_with_its_alert_and_its_event() {
 
 #[test]
 fn finds_keys_that_were_lost_after_a_shutdown() {
-    let (Some(cluster), directory) = (boot(), StateDirectory::new()) else { return };
+    let Some(cluster) = boot() else { return };
+    let directory = StateDirectory::new();
     let exporter = directory.start(cluster.primary(0));
     await_count(&exporter, SAVES, 1);
-    // So soon after a save, only that of the shutdown has the keys.
+
+    // So soon after a save, only the save at the shutdown has the keys.
     write_keys(&cluster);
     exporter.fresh();
     stop(exporter);
+
     lose_keys(&cluster);
     directory.start(cluster.primary(0)).until("the loss is found", is_data_lost);
 }
 
 #[test]
 fn finds_keys_that_were_lost_after_a_kill_although_the_seed_is_down() {
-    let (Some(cluster), directory) = (boot(), StateDirectory::new()) else { return };
+    let Some(cluster) = boot() else { return };
+    let directory = StateDirectory::new();
     let seed = cluster.primary(1);
     let exporter = directory.start(seed);
     await_count(&exporter, SAVES, 1);
+
     write_keys(&cluster);
     await_count(&exporter, SAVES, 2);
     drop(exporter);
+
     lose_keys(&cluster);
     cluster.kill(seed);
     directory.start(seed).until("the loss is found", is_data_lost);
@@ -80,7 +93,9 @@ fn finds_keys_that_were_lost_after_a_kill_although_the_seed_is_down() {
 
 #[test]
 fn does_not_use_the_state_of_another_cluster_with_the_same_name() {
-    let (Some(first), Some(second), directory) = (boot(), boot(), StateDirectory::new()) else { return };
+    let Some(first) = boot() else { return };
+    let Some(second) = boot() else { return };
+    let directory = StateDirectory::new();
     write_keys(&first);
     let exporter = directory.start(first.primary(0));
     lose_keys(&first);
@@ -91,6 +106,7 @@ fn does_not_use_the_state_of_another_cluster_with_the_same_name() {
     assert!(!is_data_lost(&await_count(&exporter, SAVES, 1)));
     assert_eq!(events_of_loss(&exporter), []);
     assert_eq!(count_messages(&stop(exporter), "state_read"), 1);
+
     let mut saved: Value = serde_json::from_slice(&fs::read(directory.file()).unwrap()).unwrap();
     // The record of the loss stays, and names its shard.
     saved["state"]["incidents"].take();
@@ -105,18 +121,22 @@ fn stores_no_password_and_no_name_of_a_key_or_client() {
     if !available(&server()) {
         return;
     }
-    let (cluster, directory) = (Cluster::of(3, 1).password(PASSWORD).boot(), StateDirectory::new());
+
+    let cluster = Cluster::of(3, 1).password(PASSWORD).boot();
+    let directory = StateDirectory::new();
     write_keys(&cluster);
+
     let mut client = TcpStream::connect(cluster.primary(0)).unwrap();
     // Otherwise the parts of a command wait for each other, and the shard has too few requests.
     client.set_nodelay(true).unwrap();
     write!(client, "AUTH {PASSWORD}\r\nCLIENT SETNAME {CLIENT}\r\n").unwrap();
-    // It ignores redirects, and ends with the server.
+    // The client ignores redirects, and ends with the server.
     std::thread::spawn(move || {
         while write!(client, "GET {KEY}1\r\n").is_ok() && client.read(&mut [0; 4096]).is_ok() {
             sleep(Duration::from_millis(5));
         }
     });
+
     let exporter = Exporter::with_file(&format!(
         "storage: {{path: {}}}\nclusters:\n- name: {CLUSTER}\n  seeds: ['redis://:{PASSWORD}@{}']\n  \
          hot_keys: true\n  limits: {{failover_traffic_seconds: 1s}}\n",
@@ -125,6 +145,7 @@ fn stores_no_password_and_no_name_of_a_key_or_client() {
     ));
     // The usual traffic needs four windows of a second, and each can take two polls.
     await_count(&exporter, "rediscluster_exporter_polls_total", 12);
+
     assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER"]), "OK");
     await_that("the client is named", || exporter.get("/api/v1/clusters", "").unwrap().body.contains(CLIENT));
     stop(exporter);
@@ -138,10 +159,12 @@ fn stores_no_password_and_no_name_of_a_key_or_client() {
 
 #[test]
 fn check_accepts_only_the_saved_nodes_at_the_saved_addresses() {
-    let (Some(cluster), directory) = (boot(), StateDirectory::new()) else { return };
+    let Some(cluster) = boot() else { return };
+    let directory = StateDirectory::new();
     let seed = cluster.primary(1);
     stop(directory.start(seed));
     let saved = fs::read(directory.file()).unwrap();
+
     let config = serde_json::json!({
         "clusters": [{"name": CLUSTER, "seeds": [seed]}],
         "storage": {"path": directory.path()},
@@ -153,6 +176,7 @@ fn check_accepts_only_the_saved_nodes_at_the_saved_addresses() {
         command.args(["check", "--config.file"]).arg(directory.join("c.yaml"));
         String::from_utf8(command.output().unwrap().stdout).unwrap()
     };
+
     cluster.kill(seed);
     let report = check();
     assert!(report.contains("2 of 3 nodes reachable"), "{report}");

@@ -29,6 +29,7 @@ fn flag_variable_and_file_go_before_the_directory_of_systemd() {
         fs::write(directory.join("config.yaml"), yaml).unwrap();
         configured_path(directory.join("config.yaml"), settings)
     };
+
     for (yaml, settings, expected) in [
         ("storage:", &[][..], None),
         ("storage:", &[("STATE_DIRECTORY", "")], None),
@@ -43,19 +44,23 @@ fn flag_variable_and_file_go_before_the_directory_of_systemd() {
     ] {
         assert_eq!(path(yaml, settings), Ok(expected.map(PathBuf::from)), "{yaml} {settings:?}");
     }
+
     let error = path("storage: {path: 's3://u:hunter2@b'}", &[]).unwrap_err();
     assert!(error.contains("wanted a directory") && !error.contains("hunter2"), "{error}");
 }
 
 #[test]
 fn creates_the_directory_of_systemd_and_stores_nothing_with_an_empty_path() {
-    let ((_fleet, seed), directory) = (simulate_cluster(), StateDirectory::new());
+    let (_fleet, seed) = simulate_cluster();
+    let directory = StateDirectory::new();
     let wrapper = ["env", &format!("STATE_DIRECTORY={}/a/b", directory.path())];
+
     let exporter = Exporter::start_through(&wrapper, &["--storage.path=", &seed]);
     let samples = exporter.scrape();
     assert_eq!([SAVES, FAILED_SAVES].map(|counter| samples.value(counter, &[])), [0.0; 2]);
     stop(exporter);
     assert_eq!(directory.names(), [""; 0]);
+
     stop(Exporter::start_through(&wrapper, &[&seed]));
     assert_complete(&directory.join("a/b/e2e.state.json"));
     assert_eq!(fs::metadata(directory.join("a/b")).unwrap().permissions().mode() & 0o777, 0o700);
@@ -63,15 +68,20 @@ fn creates_the_directory_of_systemd_and_stores_nothing_with_an_empty_path() {
 
 #[test]
 fn other_commands_neither_read_nor_write_state() {
-    let ((_fleet, seed), directory, work) =
-        (simulate_cluster(), StateDirectory::new(), StateDirectory::new());
-    // Reading would set it aside.
+    let (_fleet, seed) = simulate_cluster();
+    let directory = StateDirectory::new();
+    let work = StateDirectory::new();
+    // A command that read this file would set it aside.
     fs::write(directory.join("default.state.json"), "damaged").unwrap();
+
     for command in ["check", "ok-to-stop", "plan restart", "capture --out out", "export files"] {
         let mut program = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
         program.args(command.split(' ')).args([&seed, "--poll.interval=500ms"]).current_dir(work.path());
         let output = program.env_clear().env("STATE_DIRECTORY", directory.path()).output().unwrap();
-        assert!(output.status.code() < Some(4) && !output.stdout.is_empty(), "{command}: {output:?}");
+        assert!(
+            output.status.code().is_none_or(|code| code < 4) && !output.stdout.is_empty(),
+            "{command}: {output:?}"
+        );
         assert_eq!(directory.names(), ["default.state.json"], "{command}");
     }
 }
