@@ -191,7 +191,7 @@ fn lag_of_a_frozen_replica_is_everything_written_since() {
     cluster.resume(replica);
     let samples = exporter.until("it has caught up", |s| {
         s.find("rediscluster_node_replication_lag_estimated", &labels) == Some(0.0)
-            && s.find("rediscluster_node_replication_lag_bytes", &labels).is_none_or(|lag| lag < MB)
+            && s.find("rediscluster_node_replication_lag_bytes", &labels).is_some_and(|lag| lag < MB)
     });
     assert_eq!(samples.value("rediscluster_node_up", &labels), 1.0);
 }

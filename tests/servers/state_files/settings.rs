@@ -79,7 +79,7 @@ fn other_commands_neither_read_nor_write_state() {
         program.args(command.split(' ')).args([&seed, "--poll.interval=500ms"]).current_dir(work.path());
         let output = program.env_clear().env("STATE_DIRECTORY", directory.path()).output().unwrap();
         assert!(
-            output.status.code().is_none_or(|code| code < 4) && !output.stdout.is_empty(),
+            output.status.code().is_some_and(|code| code < 4) && !output.stdout.is_empty(),
             "{command}: {output:?}"
         );
         assert_eq!(directory.names(), ["default.state.json"], "{command}");
