@@ -3,10 +3,10 @@
 use crate::counters::Span;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 
-/// Bytes of a request that is neither a write nor `PUBLISH`, on average and at most.
+/// The highest average size, in bytes, that is assumed for requests that are neither writes nor `PUBLISH`.
 const MAX_REQUEST_BYTES: f64 = 10_000.0;
 
-/// A counter in CLUSTER INFO. Those of messages count the sent ones, unless their name says otherwise.
+/// A counter in CLUSTER INFO. The counters of messages count sent messages, unless their name begins with `Received`.
 #[derive(Clone, Copy, Debug)]
 pub enum BusCounter {
     Pings,
@@ -38,7 +38,7 @@ const LINES: [&str; 11] = [
     "total_cluster_links_buffer_limit_exceeded",
 ];
 
-/// One reading.
+/// The bus counters in one reply of a node.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct BusCounts {
     lines: [u64; LINES.len()],
@@ -90,8 +90,8 @@ impl BusRates {
         self.lines[counter as usize]
     }
 
-    /// Bytes per second that clients have published at least: the input that neither writes nor so many other commands per
-    /// second explain. It shows only large messages.
+    /// Estimates a lower limit of the bytes per second that clients publish. It is the input that neither writes nor `other_commands`
+    /// (per second) explain, so only large messages show in it.
     pub fn estimate_published_input(&self, other_commands: f64) -> f64 {
         self.unwritten_input.map_or(0.0, |input| (input - other_commands * MAX_REQUEST_BYTES).max(0.0))
     }

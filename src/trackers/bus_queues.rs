@@ -40,13 +40,13 @@ const IDLE_BYTES_PER_PEER: u64 = 32_000;
 /// What the polls show about the send buffers of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct BusQueue {
-    /// The memory of all its links in bytes, if that is more than idle links take.
+    /// The memory of all bus links of the node, in bytes; `None` unless that is more than idle links take.
     pub bytes: Option<u64>,
     /// Bytes per second by which that memory keeps growing.
     pub growth: Option<f64>,
     /// The latest late ping, if pings have been late for some time.
     pub late_ping: Option<LatePing>,
-    /// The links that it has closed, if it has just closed one or keeps closing them.
+    /// The links that the node has closed at their limit; `None` unless it has just closed one or keeps closing them.
     pub closed_links: Option<ClosedLinks>,
     /// Whether the messages may wait for a peer that is frozen or cut off.
     pub is_for_absent_peer: bool,
@@ -54,7 +54,7 @@ pub struct BusQueue {
     pub is_undecided: bool,
 }
 
-/// The signs of the nodes that have any.
+/// The signs of full send buffers, for each node that has shown a sign.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BusQueueTracker(BTreeMap<NodeId, QueueSigns>);
 

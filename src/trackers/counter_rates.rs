@@ -23,7 +23,7 @@ const TOPOLOGY_MESSAGES: [&str; 4] = [
     "cluster_stats_messages_update_sent",
 ];
 
-/// The counters of one reply. An `Option` for each counter would nearly double its memory.
+/// The counters in one reply. They are two arrays, because an `Option` for each counter would nearly double the memory.
 #[derive(Clone, Copy, Debug)]
 struct Counts {
     values: [u64; Counter::ALL.len()],
@@ -105,7 +105,7 @@ fn read_counter(snapshot: &NodeSnapshot, counter: Counter) -> Option<u64> {
         Counter::EvictedClients => {
             Some(snapshot.info.as_ref().ok()?.unsigned("evicted_clients").unwrap_or(0))
         }
-        // Servers before 7.2 do not count them.
+        // Servers before 7.2 do not count these closed connections.
         Counter::BufferDisconnections => {
             let fields =
                 ["client_output_buffer_limit_disconnections", "client_query_buffer_limit_disconnections"];
@@ -161,7 +161,7 @@ impl Counter {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct CounterRates {
     rates: [Option<f64>; Counter::ALL.len()],
-    /// They are 0 while the rate of bus messages is unknown.
+    /// The rates of the bus counters. They are 0 while the rate of bus messages is unknown.
     #[doc(hidden)]
     pub bus: BusRates,
 }

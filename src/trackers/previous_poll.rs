@@ -11,7 +11,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::replying_node::Node;
 
-/// The last replies of the nodes that did not reply in the last poll, each with whether that was the only poll that it missed.
+/// The last reply of each node that did not reply in the last poll. The flag is true if the node has missed only that one poll.
 #[derive(Clone, Debug, Default)]
 pub struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
 

@@ -64,14 +64,14 @@ pub struct HistorySummary {
     /// The new primaries that lack the commands of clients which have not found them yet.
     #[doc(hidden)]
     pub unfound_primaries: Vec<NodeId>,
-    /// Whether further polls must show that the missing commands of such a shard are back.
+    /// Whether further polls must show that the missing commands of a shard are back after its failover.
     #[doc(hidden)]
     pub is_traffic_returning: bool,
     /// The limits that nodes will reach, the earliest first; up to a minute old.
     pub forecasts: Arc<[Forecast]>,
     /// Open migrations, with the times when they were first seen and last made progress.
     pub migrations: Vec<OpenMigration>,
-    /// What `MIGRATE` has done since their slots were opened.
+    /// What `MIGRATE` has done since the slots of each open migration were opened.
     #[doc(hidden)]
     pub migrate_calls: CallsByMigration,
     /// Speed and progress of the slots that move now, by source and target.
@@ -84,8 +84,8 @@ pub struct HistorySummary {
     pub migration_statuses: BTreeMap<String, MigrationStatus>,
     /// Since when a majority flags a member FAIL.
     pub failed_since: BTreeMap<NodeId, MonotonicTime>,
-    /// Those of them that were taken out of the cluster: primaries without slots, and replicas for which others have joined
-    /// since.
+    /// The members in `failed_since` that were taken out of the cluster: primaries without slots, and replicas for which others have
+    /// joined since.
     pub removed: BTreeSet<NodeId>,
     /// The owners of slots whose replicas have all failed, even if those were forgotten since.
     #[doc(hidden)]
@@ -102,7 +102,7 @@ pub struct HistorySummary {
     pub key_histories: BTreeMap<NodeId, KeyHistory>,
     /// Data losses that are not restored yet, by owner of the slots.
     pub data_losses: BTreeMap<NodeId, DataLoss>,
-    /// The same for slots that went to other shards.
+    /// Data losses that are not restored yet, in slots that went to other shards.
     pub moved_losses: Vec<MovedLoss>,
     /// The nodes whose keys are to be counted by slot as soon as possible.
     pub nodes_to_count: BTreeSet<NodeId>,
@@ -114,7 +114,7 @@ pub struct HistorySummary {
     pub followed_directions: BTreeSet<NodeId>,
     /// Since when nodes without slots have been missing in the reference table.
     pub forgotten_at: BTreeMap<NodeId, MonotonicTime>,
-    /// When those came back that had been missing for longer than gossip takes.
+    /// When nodes came back that had been missing in the reference table for longer than gossip takes.
     pub returned_at: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which nodes replied and none had ever owned slots.
     pub unformed_at: Option<MonotonicTime>,
@@ -122,7 +122,7 @@ pub struct HistorySummary {
     pub orphaned_keys: BTreeMap<NodeId, OrphanedKeys>,
     /// Bytes per second in each node's replication stream, over the last minute; by index of the member.
     pub write_rates: Vec<Option<f64>>,
-    /// The same, but a rate stays as it is while it changes by little.
+    /// Like `write_rates`, but a rate keeps its value while it changes only a little.
     #[doc(hidden)]
     pub settled_write_rates: Vec<Option<f64>>,
     /// Growth rates of each node's counters over the last minute; by index of the member.

@@ -33,7 +33,7 @@ impl HostNameTracker {
         self.names.retain(|id, _| view.members.is_empty() || can_have_name(view, *id));
         let mut found = std::mem::take(&mut self.found);
 
-        // The nodes that reply come first: their names tell which others are credible.
+        // The nodes that reply come first, because their names show which names of silent nodes are credible.
         for member in view.members.iter().sorted_by_key(|member| !member.is_up()) {
             if let Some(announced) = view.hostname_of(member).filter(|name| is_useful(name, member.ip())) {
                 self.names.insert(member.id, Arc::clone(announced));
@@ -62,7 +62,7 @@ impl HostNameTracker {
             {
                 self.names.insert(member.id, name.into());
             }
-            // A pod that is not ready has no record.
+            // A pod that is not ready has no DNS record, so a pod keeps its name after an empty lookup.
             None if member.is_up() && known.is_some_and(|name| !is_pod(name)) => {
                 self.names.remove(&member.id);
             }
@@ -70,14 +70,15 @@ impl HostNameTracker {
         }
     }
 
-    /// Whether this pod belongs to the Service of another node, and is no node itself.
+    /// Whether `name` is a pod that no node has as its name yet, in the Kubernetes Service of a known node.
     fn is_missing_pod(&self, name: &str) -> bool {
         let Some(pod) = find_pod(name) else { return false };
         let mut others = self.names.values().filter_map(|other| find_pod(other));
         others.clone().all(|other| other != pod) && others.any(|other| other.service == pod.service)
     }
 
-    /// The first part of each name, or the whole name if another one begins with the same part. Labels that are names need none.
+    /// Chooses the name to show for each node: the first part of its name, or the whole name if another name has the same first part.
+    /// A node whose label is already its name needs none.
     fn shorten_names(&self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
         let mut by_start: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for name in self.names.values() {

@@ -9,8 +9,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::replying_node::Node;
 
-/// The nodes that are frozen or cut off. Those of the previous poll count, too, because a link may have been closed just before their
-/// return. They are looked for only if some node has a queue.
+/// The nodes that are frozen or cut off, in this poll or in the previous one. The previous poll counts because a link may have been
+/// closed just before its peer returned. The list is only computed if some node has a queue.
 pub(super) struct AbsentPeers<'a> {
     view: &'a ClusterView,
     previous: Option<&'a ClusterView>,
@@ -22,8 +22,8 @@ impl<'a> AbsentPeers<'a> {
         Self { view, previous, ids: OnceCell::new() }
     }
 
-    /// Whether the fullest buffer of a node is for a peer that is absent, or that this node flags. If that buffer is not known, any such
-    /// peer with a link counts.
+    /// Whether an absent peer may explain the queue of `node`: its fullest buffer is for a peer that is absent, or that `node` flags.
+    /// If the fullest buffer is not known, any such peer with a link counts.
     pub(super) fn may_explain_queue(&self, node: Node<'_>) -> bool {
         let absent = self.ids.get_or_init(|| {
             let views = self.previous.into_iter().chain([self.view]);
@@ -39,7 +39,7 @@ impl<'a> AbsentPeers<'a> {
         peers.any(|peer| peer.id != node.member.id && self.may_have_link(node.member, peer))
     }
 
-    /// A host that refuses connections leaves no link on which messages could wait.
+    /// Whether `node` may have a link to `peer` on which messages wait. A host that refuses connections leaves no such link.
     fn may_have_link(&self, node: &Member, peer: &Member) -> bool {
         !self.view.is_stopped(peer) || !node.is_disconnected_from(peer.id)
     }
@@ -49,7 +49,8 @@ fn list_absent_nodes(view: &ClusterView) -> impl Iterator<Item = NodeId> {
     view.members.iter().filter(|member| is_absent(view, member)).map(|member| member.id)
 }
 
-/// A frozen node accepts connections and does not reply. That shows some seconds before its peers miss it.
+/// Whether a member is frozen or cut off. A frozen node accepts connections and does not reply, which the exporter sees some seconds
+/// before the peers miss the node.
 fn is_absent(view: &ClusterView, member: &Member) -> bool {
     if member.is_failed || member.error_cause().is_some_and(ErrorCause::is_missing_reply) {
         return true;
@@ -62,7 +63,8 @@ fn is_absent(view: &ClusterView, member: &Member) -> bool {
     contact.missing >= contact.reaching
 }
 
-/// The peer of the fullest buffer. `None` if that buffer is nearly empty, as it is just after the full link was closed.
+/// Finds the peer to which the fullest send buffer of a node leads. Returns `None` if that buffer is nearly empty, as it is just
+/// after the full link was closed.
 fn find_peer_of_queue(node: Node<'_>) -> Option<NodeId> {
     let links = node.snapshot.bus_links.as_ref().ok()?;
     let limit = node.snapshot.bus_link_buffer_limit().filter(|limit| *limit > 0);

@@ -7,7 +7,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds for which a closing is remembered.
 const WINDOW_SECONDS: f64 = 900.0;
 
-/// A series goes on until this multiple of its usual pause has passed without a closing.
+/// A series of closed links ends when this multiple of its usual pause has passed without another closed link.
 const PAUSE_FACTOR: f64 = 1.5;
 
 /// Seconds without a closing after which a series ends at the earliest.
@@ -22,7 +22,7 @@ pub fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ClosedLinks {
     pub count: u64,
-    /// Seconds since the first poll that showed one of them.
+    /// Seconds since the first poll that showed one of these closed links.
     pub seconds: f64,
 }
 
@@ -49,7 +49,7 @@ impl ClosingSeries {
         self.0.is_empty()
     }
 
-    /// The closed links, if this poll shows one or the next one is to be expected.
+    /// Returns the links that were closed lately; `None` unless this poll shows a closed link, or the series is expected to go on.
     pub(super) fn find_ongoing(&self, now: MonotonicTime) -> Option<ClosedLinks> {
         let first = self.0.first()?;
         let last = self.0.last()?;

@@ -22,7 +22,8 @@ pub struct LatePing {
 }
 
 impl LatePing {
-    /// Looks at the pings to the peers that work. A frozen peer sends no pong, however empty its link is.
+    /// Finds the late ping of `node` that has waited longest. Only pings to working peers count, because a frozen peer sends no pong,
+    /// however empty its link is.
     pub(super) fn find(view: &ClusterView, node: &Member) -> Option<Self> {
         let pings = Vec::from_iter(view.list_late_pings(node).filter(|(peer, _)| is_working(peer)));
         let (peer, seconds) = *pings.iter().max_by(|(_, one), (_, other)| one.total_cmp(other))?;
@@ -56,7 +57,7 @@ impl LatePingSeries {
         (is_recent && has_peer).then_some(series)
     }
 
-    /// The latest ping, if the series has lasted for long enough.
+    /// Returns the latest ping of the series, if pings have been late for at least [`MIN_SECONDS`].
     pub(super) fn find_lasting(self) -> Option<LatePing> {
         let seconds = self.first.seconds + self.latest.seen_at.seconds_since(self.first.seen_at);
         (seconds >= MIN_SECONDS).then_some(self.latest)

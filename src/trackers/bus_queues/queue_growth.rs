@@ -17,7 +17,7 @@ const DRAINED_SHARE: f64 = 0.9;
 pub(super) struct QueueGrowth {
     first: QueueSize,
     peak: QueueSize,
-    /// Whether it may have begun before the first reply of the node.
+    /// Whether the growth may have begun before the first reply of the node.
     may_be_older: bool,
 }
 

@@ -20,8 +20,9 @@ const REJECTION_WINDOW: f64 = 15.0;
 /// Time without any accepted connection that counts as a standstill, in seconds.
 const MIN_STANDSTILL: f64 = 10.0;
 
-/// Number of times between two samples that show the usual rate of connections: at least, and at most.
+/// The fewest intervals between samples that show the usual rate of connections.
 const MIN_SPANS: usize = 3;
+/// The most intervals between samples that are kept for the usual rate.
 const MAX_SPANS: usize = 7;
 
 #[derive(Clone, Copy, Debug)]
@@ -37,13 +38,13 @@ struct ConnectionSample {
 struct ConnectionSeries {
     /// The samples of the window for rejections.
     recent: Readings<ConnectionSample>,
-    /// Samples of polls before which a connection was accepted.
+    /// The samples of the polls that showed a newly accepted connection.
     growing: Readings<ConnectionSample>,
-    /// The rates of accepted connections between these samples, without those of exporters. Oldest first.
+    /// Accepted connections per second between the samples in `growing`, without the connections of exporters. Oldest first.
     usual_rates: VecDeque<f64>,
     /// The last poll before which any connection was accepted.
     accepted_at: MonotonicTime,
-    /// The same for connections of other clients.
+    /// The last poll before which the node accepted a connection that was not from this exporter.
     accepted_other_at: Option<MonotonicTime>,
     has_reported_memory: bool,
     summary: NewConnections,
@@ -85,7 +86,8 @@ impl ConnectionSample {
         })
     }
 
-    /// Connections per second that were accepted since an earlier sample, without those of so many exporters like this one.
+    /// Computes the accepted connections per second since an earlier sample, without those of exporters. Each of the `exporters` is
+    /// taken to open as many connections as this one.
     fn rate_of_accepted(self, earlier: Self, span: Span, exporters: u64) -> Option<f64> {
         let own = count_growth(self.own, earlier.own).saturating_mul(exporters);
         Some(span.growth(self.accepted, earlier.accepted)?.saturating_sub(own) as f64 / span.seconds)
@@ -156,7 +158,8 @@ impl ConnectionSeries {
         }
     }
 
-    /// The usual rate is the median, so that one peak does not count. Clients that had stopped connecting earlier show nothing.
+    /// Detects that the node has stopped accepting connections. Returns `None` if clients had stopped connecting earlier, because the
+    /// standstill then proves nothing. The usual rate is the median, so that one peak does not count.
     fn find_standstill(&self, now: MonotonicTime) -> Option<Standstill> {
         let seconds = now.seconds_since(self.accepted_at);
         let rates = &self.usual_rates;
@@ -170,20 +173,19 @@ impl ConnectionSeries {
 /// Number of other exporters that may watch the same cluster. Their connections are not those of applications.
 pub const OTHER_EXPORTERS: u64 = 2;
 
-/// What the counters of a node show about the connections of other clients. It is that of its last reply while it is silent.
+/// What the counters of a node show about the connections of other clients. A silent node keeps the values of its last reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct NewConnections {
-    /// Connections per second that it has rejected lately, without those of this exporter; `None` until that is measured.
+    /// Connections per second that the node has rejected lately, without those of this exporter; `None` until that is measured.
     pub rejected_per_second: Option<f64>,
-    /// Whether that rate covers its whole window, so that it has missed no peak.
+    /// Whether `rejected_per_second` covers its whole window, so that it has missed no peak.
     pub has_full_window: bool,
-    /// Whether it has accepted a connection of another client lately.
+    /// Whether the node has accepted a connection of another client lately.
     pub accepts_others: bool,
-    /// Present if it has accepted no connection at all lately, after a time in which it did.
+    /// Present if the node has accepted no connection at all lately, although it did before.
     pub standstill: Option<Standstill>,
-    /// Whether it can open no more files.
+    /// Whether the node can open no more files.
     pub lacks_descriptors: bool,
-    /// The id of its process.
     pub process_id: Option<u64>,
 }
 
@@ -192,6 +194,6 @@ pub struct NewConnections {
 pub struct Standstill {
     /// How long it has lasted, in seconds.
     pub seconds: f64,
-    /// Connections per second before it, without those of exporters.
+    /// Connections per second before the standstill, without those of exporters.
     pub usual_per_second: f64,
 }

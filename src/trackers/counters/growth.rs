@@ -9,8 +9,8 @@ pub fn measure_growth<T: PartialOrd + Sub<Output = T>>(now: T, before: T) -> Opt
     (now >= before).then(|| now - before)
 }
 
-/// The growth of a counter, or all of it if it has gone down: it has then begun again at zero. This is for the exporter's own
-/// counters, which `CONFIG RESETSTAT` does not touch.
+/// Computes the growth of one of the exporter's own counters, which `CONFIG RESETSTAT` does not touch. A counter that has gone down
+/// has begun again at zero, so its whole value counts.
 pub fn count_growth(now: u64, before: u64) -> u64 {
     measure_growth(now, before).unwrap_or(now)
 }
@@ -27,7 +27,7 @@ impl Totals {
         Self { commands: snapshot.count_commands(), errors: snapshot.error_counts.sum() }
     }
 
-    /// Creates them from the number of commands, which is all that state files have.
+    /// Creates the totals from the number of commands, which is the only total that state files have.
     pub(crate) fn from_commands(commands: u64) -> Self {
         Self { commands: Some(commands), errors: None }
     }
@@ -58,13 +58,13 @@ impl Span {
         if self.was_reset { None } else { measure_growth(now, before) }
     }
 
-    /// The same per second; `None` also if no time has passed.
+    /// The growth of a counter per second; `None` after a reset, or if no time has passed.
     pub(crate) fn rate(self, now: u64, before: u64) -> Option<f64> {
         let growth = self.growth(now, before)?;
         if self.seconds > 0.0 { Some(growth as f64 / self.seconds) } else { None }
     }
 
-    /// The events that a counter of the server shows in the span. After a reset, those before it are missing.
+    /// Counts the events that a counter of the server shows in the span. After a reset, only the events since the reset count.
     pub(crate) fn count(self, now: u64, before: u64) -> u64 {
         self.growth(now, before).unwrap_or(now)
     }

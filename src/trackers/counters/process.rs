@@ -25,7 +25,7 @@ impl Process {
         self.run_id.as_deref() == run_id && (run_id.is_some() || self.uptime <= read_uptime(snapshot))
     }
 
-    /// Becomes the process of a later reply to INFO, and returns whether that is the same one.
+    /// Updates `self` to the process that has sent a later reply to INFO. Returns whether that is still the same process.
     pub(crate) fn follow(&mut self, snapshot: &NodeSnapshot) -> bool {
         let is_same = self.has_sent(snapshot);
         if is_same {

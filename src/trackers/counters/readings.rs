@@ -10,7 +10,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Which readings are kept.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Window {
-    /// The oldest reading is at least so old, once there is such a one.
+    /// The seconds that the readings cover. A reading is dropped once the next one is at least so old.
     pub(crate) seconds: f64,
     /// Shortest time between two readings, in seconds. It limits their number, whatever the poll interval. The newest reading is
     /// always kept.
@@ -18,7 +18,7 @@ pub(crate) struct Window {
 }
 
 impl Window {
-    /// Keeps no more than a comparison with the previous reading needs.
+    /// The window that keeps only what a comparison with the previous reading needs.
     pub(crate) const PREVIOUS: Self = Self { seconds: 0.0, spacing: 0.0 };
 }
 
@@ -139,7 +139,7 @@ impl<T> Readings<T> {
         self.all.back().map(|(_, last)| last)
     }
 
-    /// Drops all readings, because later ones count something else.
+    /// Drops all readings. Call it when later readings will count something else than the earlier ones.
     pub(crate) fn clear(&mut self) {
         self.all.clear();
         self.was_reset = false;

@@ -44,8 +44,8 @@ impl Calls {
         Self { succeeded: calls.saturating_sub(failed), failed, usec }
     }
 
-    /// Successful calls since an earlier reading. After a reset that no poll has shown, the same number of calls has taken
-    /// another time.
+    /// Counts the successful calls since an earlier reading. If the numbers of calls are the same and their total time differs, the
+    /// counters were reset between two polls, and all calls are new.
     fn count_since(self, before: Self, span: Span) -> u64 {
         if self == before {
             return 0;
@@ -231,7 +231,7 @@ impl NodeState {
         window.was_reset |= is_reset && self.process.has_run_id();
 
         window.removal = if now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
-            // Its keys are on other nodes. Scripts flush such a node before they remove it.
+            // The keys of the node are now on other nodes. Scripts flush such a node before they remove it.
             None
         } else {
             Some(Removal::new(before, &now).or_better(window.removal.take()))

@@ -23,25 +23,26 @@ const RECOUNT_SECONDS: f64 = 20.0;
 /// The keys that a node has kept from its time as a replica, and that are not known to be served.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeptKeys {
-    /// It may have some, and a count is missing.
+    /// The node may have kept keys, but a key count is missing.
     Uncounted,
-    /// The owners of their slots may lack some of them.
+    /// The owners of the slots may lack some of the kept keys.
     Unserved { keys: u64, slots: SlotSet, keys_at_owners: u64, counted_at: MonotonicTime },
 }
 
 /// The last count of a node.
 #[derive(Clone, Debug)]
 struct Counted {
-    /// Its keys in the slots of other shards.
+    /// The keys that the node has in the slots of other shards.
     keys: u64,
     slots: SlotSet,
-    /// How many more keys than its primary it was known to have then.
+    /// How many more keys than its primary the node certainly had at that count.
     surplus: u64,
     counted_at: MonotonicTime,
     /// The keys of each owner in these slots, and when they were counted.
     at_owners: BTreeMap<NodeId, (u64, MonotonicTime)>,
-    /// The first count that found the keys, and the `RESTORE` calls of the owners in their first reading since.
+    /// The poll with the first count that found the keys.
     found_at: MonotonicTime,
+    /// The `RESTORE` calls of the owners in their first reading since `found_at`.
     earlier_restores: Option<u64>,
     is_served: bool,
 }
@@ -121,7 +122,7 @@ impl Counted {
         })
     }
 
-    /// Keeps what is known about the owners, unless the node has kept further keys.
+    /// Takes over from the count `before` what is known about the owners, unless the node has kept other slots or more keys since.
     fn follow(self, before: Option<Self>) -> Self {
         match before {
             Some(before) if self.slots == before.slots && self.keys <= before.keys => {
@@ -173,7 +174,8 @@ impl Counted {
 
         let keys_at_owners = self.at_owners.values().map(|(keys, _)| *keys).fold(0, u64::saturating_add);
         if keys_at_owners >= self.keys {
-            // A restore leaves out the keys that clients have written again, so a later one need not have as many calls.
+            // A restore leaves out the keys that clients have written again. So a restore after `found_at` may have fewer calls than
+            // keys.
             self.is_served =
                 restores >= self.keys || self.earlier_restores.is_some_and(|calls| restores > calls);
             if self.is_served {
@@ -202,7 +204,8 @@ fn bound_surplus(view: &ClusterView, replica: &Member) -> Option<(u64, u64)> {
     Some((keys.saturating_sub(own).saturating_sub(lag), keys.saturating_add(lag).saturating_sub(own)))
 }
 
-/// With a newer primary, the surplus keys of a replica are ones that clients did not find before their slots moved, either.
+/// Whether the primary of a replica may delete the keys of lost slots without its replicas. With a newer primary, the surplus keys of
+/// a replica are no loss: clients did not find them before their slots moved, either.
 fn may_keep_lost_keys(view: &ClusterView, replica: &Member) -> bool {
     let info = view.primary_of(replica).and_then(Member::info);
     info.and_then(|info| Feature::ReplicatedSlotLoss.is_in(info)) != Some(true)

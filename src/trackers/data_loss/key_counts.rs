@@ -31,12 +31,12 @@ pub(super) struct KeyCounts {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LastingKeys {
     pub(super) all: u64,
-    /// Those that its policy would never evict. Nothing shows whether the others are meant as a cache.
+    /// The keys that the node's policy would never evict. Nothing shows whether the other keys are meant as a cache.
     pub(super) protected: u64,
 }
 
 impl KeyCounts {
-    /// `None` without a reply to INFO.
+    /// Counts the keys in all databases of a node; `None` without a reply to INFO.
     pub(super) fn from_snapshot(view: &ClusterView, snapshot: &NodeSnapshot) -> Option<Self> {
         snapshot.info.is_ok().then(|| Self::from_databases(view, snapshot, &snapshot.databases))
     }

@@ -46,7 +46,7 @@ struct PossibleLoss {
 }
 
 impl PossibleLoss {
-    /// The loss of a holder of which so many keys are accounted for; `None` if they are enough.
+    /// Confirms the loss if the new holder accounts for only `keys` keys. Returns `None` if these are enough.
     fn confirm(&self, keys: u64, seen_at: MonotonicTime) -> Option<DataLoss> {
         is_loss(self.keys.all, keys).then(|| DataLoss {
             keys_before: self.keys.all,
@@ -66,9 +66,10 @@ struct SlotOwner {
     keys: KeyCounts,
     replied_at: MonotonicTime,
     loss: Option<DataLoss>,
-    /// All keys that it has of its shard.
+    /// All keys of its shard that the owner has.
     total: u64,
-    /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
+    /// The keys that the owner has got with other slots since the loss, less those that it has given away. They do not count as
+    /// restored.
     moved_in: i64,
     #[serde(default)]
     position: Option<Position>,
@@ -137,7 +138,8 @@ impl DataLossTracker {
         self.owners.retain(|_, owner| owner.loss.is_some());
     }
 
-    /// `before` is the previous snapshot of the same process, and `all_keys` are the keys of all owners.
+    /// Adds the reply of one member, and detects a new loss or the end of an open one. `before` is the previous snapshot of the same
+    /// process, and `all_keys` is the sum of the keys of all owners.
     fn update_owner(
         &mut self,
         view: &ClusterView,
@@ -147,7 +149,7 @@ impl DataLossTracker {
     ) {
         let has_no_slots = member.is_up() && member.claimed_slots().is_some_and(SlotSet::is_empty);
         if has_no_slots && self.owners.get(&member.id).is_some_and(|owner| owner.loss.is_none()) {
-            // The keys have left with the slots. How many it gets with others is not known.
+            // The keys have left with the slots. How many keys the node will get with other slots is not known.
             self.owners.remove(&member.id);
         }
 
@@ -194,7 +196,7 @@ impl DataLossTracker {
         });
 
         let moved_in = if open_loss.is_some() { moved_in } else { 0 };
-        // The earlier loss stays, unless only the new one is certainly no cache.
+        // The earlier loss stays, unless its keys may be a cache and those of the new loss are certainly none.
         let mut loss = [open_loss, new_loss].into_iter().flatten().min_by_key(|loss| loss.may_be_cache);
         // A node that has filled up since has turned out to be a cache.
         loss.take_if(|loss| loss.may_be_cache && keys.is_cache);
@@ -232,7 +234,7 @@ fn count_expired(
     let has_keys = member.count_shard_keys().is_some_and(|keys| keys > 0);
     let assumed = if has_keys && count_keys_at_start(member) != Some(0) { with_ttl } else { None };
     let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(assumed).unwrap_or(0);
-    // The others that have expired since are new keys.
+    // If more keys have expired than had a time to live before the restart, the surplus were new keys.
     let since = snapshot.unsigned("expired_keys").unwrap_or(0).min(with_ttl.unwrap_or(u64::MAX));
     at_load.saturating_add(since)
 }
@@ -242,7 +244,7 @@ fn is_resharded(member: &Member, slots_before: &SlotSet) -> bool {
     member.slots != *slots_before || member.cluster_nodes().is_some_and(|reply| !reply.open_slots.is_empty())
 }
 
-/// By how much a number of keys has changed.
+/// Computes the change from `before` to `now`, which is negative if keys are gone.
 fn subtract(now: u64, before: u64) -> i64 {
     now.wrapping_sub(before).cast_signed()
 }
@@ -254,7 +256,8 @@ impl SlotOwner {
         self.moved_in.saturating_add(moved)
     }
 
-    /// What is lost if the process that owns the slots now has no keys. `None` if it is the same as before.
+    /// Finds what is lost if the process that owns the slots now has no keys. Returns `None` if the process has not changed, if it
+    /// has all writes of the previous one, or if an unknown number of keys has moved out.
     fn possible_loss(
         &self,
         view: &ClusterView,
@@ -295,8 +298,9 @@ impl SlotOwner {
     }
 }
 
-/// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
-/// before, if no earlier poll shows it. It counts only if the primary has loaded no file, or one that is older than the replica.
+/// Estimates the keys that a primary had before its restart, if no earlier poll shows them. They are the keys of a replica that has
+/// not been connected since the restart. The replica counts only if the primary has loaded no file, or a file that is older than the
+/// replica's data.
 fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<LastingKeys> {
     let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
@@ -349,7 +353,7 @@ fn update_history(last: Option<&KeyHistory>, keys: u64, at: MonotonicTime) -> Ke
 mod tests {
     use super::*;
 
-    /// The loss that is known after these numbers of keys, one per second: the keys before it, and the second of the loss.
+    /// Plays one poll per second with these numbers of keys. Returns the keys before the loss, and the second of the loss.
     fn loss(counts: &[u64]) -> Option<(u64, u64)> {
         let mut history = None;
         for (second, keys) in (0..).zip(counts) {

@@ -25,9 +25,9 @@ pub struct FailedHandovers {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Requests {
-    /// A handover and a handover back between two polls show only in the epoch.
+    /// The configuration epoch of the primary. A handover and a handover back between two polls show only in the epoch.
     epoch: u64,
-    /// The polls that showed new requests, each with their number.
+    /// The polls that showed new requests, each with the number of these requests.
     polls: Vec<(MonotonicTime, u32)>,
 }
 

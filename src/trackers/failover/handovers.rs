@@ -33,8 +33,8 @@ struct HandoverReading {
     at: MonotonicTime,
     requests: u64,
     fail_messages: u64,
-    /// Accepted calls of `CLUSTER FAILOVER` when they were last read; `None` if they never were. An outdated number makes
-    /// a handover seem to have more calls, and so confirms nothing.
+    /// The accepted calls of `CLUSTER FAILOVER` at their last reading; `None` if they were never read. An outdated number is safe: it
+    /// makes a handover seem to have more calls, so the handover is not confirmed.
     calls: Option<u64>,
 }
 
@@ -52,7 +52,7 @@ struct NodeCounters {
     readings: Readings<HandoverReading>,
     /// The reading before the last one.
     previous: Option<HandoverReading>,
-    /// The last reading before its latest request; `None` if there was no request since the counters began.
+    /// The last reading before the latest request for a handover; `None` if there was no request since the counters began.
     before_request: Option<HandoverReading>,
     /// The last poll that showed a new message about a failed node.
     failure_seen_at: Option<MonotonicTime>,
@@ -152,7 +152,7 @@ impl HandoverTracker {
     ) -> bool {
         let Some((before, now)) = last.member(old).zip(view.member(old)) else { return false };
 
-        // A node that has failed since then does not know of its new role.
+        // An old primary that has failed since the last poll does not know of its new role.
         let has_failed_as_primary = now.is_failed && now.primary != Some(new);
         // Between slow polls, a primary can fail, be replaced and return.
         let may_have_returned = now.is_up()
@@ -175,7 +175,7 @@ impl HandoverTracker {
         let member = view.member(new).filter(|member| member.is_up());
         let Some(snapshot) = member.and_then(Member::snapshot_with_info) else { return undecided };
 
-        // Its peers can show the promotion in a poll in which it has replied just before.
+        // Within one poll, the new primary can reply as a replica, and its peers can show its promotion a moment later.
         let role = snapshot.replication.as_ref().map(|replication| replication.role);
         if seen_at == view.polled_at && matches!(role, Ok(Role::Replica)) {
             return undecided;

@@ -14,7 +14,7 @@ use rce_cluster::model::event_log::{NodeChange, TopologyChange};
 /// The primaries that were seen with another node in their shard.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LostReplicaTracker {
-    /// For each of them, whether all those nodes had failed when they were last listed.
+    /// For each primary, whether all other nodes of its shard had failed when they were last listed.
     have_failed: BTreeMap<NodeId, bool>,
 }
 

@@ -27,13 +27,13 @@ const MAX_UNOBSERVED_GAP: f64 = 60.0;
 struct Owner {
     label: Arc<str>,
     shard: Arc<str>,
-    /// Slots of which no later owner is known.
+    /// The slots of this owner for which no later owner is known.
     slots: SlotSet,
     /// The last poll in which it served clients.
     served_at: MonotonicTime,
-    /// Whether it did not reply in a later poll.
+    /// Whether the owner did not reply, or served no clients, in a poll after `served_at`.
     is_silent: bool,
-    /// Whether a later poll had no reply from it at all. A node that replies need not serve clients.
+    /// Whether a poll after `served_at` had no reply from the owner at all. An owner can also reply and serve no clients.
     #[serde(default)]
     has_missed_poll: bool,
     #[serde(rename = "run_id", default, with = "as_run_id")]
@@ -45,13 +45,12 @@ struct Owner {
 pub(super) struct Takeover {
     /// The last known owner.
     pub(super) old_owner: NodeId,
-    /// Its label.
+    /// The label of the old owner.
     pub(super) old_label: Arc<str>,
-    /// Its shard.
+    /// The shard of the old owner.
     pub(super) old_shard: Arc<str>,
     /// Whether the new owner had other slots.
     pub(super) had_slots: bool,
-    /// The new owner.
     pub(super) new_owner: NodeId,
     /// Seconds from the last reply of the old owner to this poll; 0 if it replied in every poll.
     pub(super) gap_seconds: f64,
@@ -139,7 +138,7 @@ impl Owner {
         if served_in_last_poll && (is_same_process || gap > MAX_UNOBSERVED_GAP) { 0.0 } else { gap }
     }
 
-    /// Whether it no longer claims its slots, and most nodes know no successor.
+    /// Whether the owner no longer claims its slots, while most nodes know no successor.
     fn has_resigned(&self, view: &ClusterView, member: &Member) -> bool {
         member.slots.is_disjoint(&self.slots)
             && view.voting_primaries().all(|row| row.id == member.id || row.slots.is_disjoint(&self.slots))
@@ -158,8 +157,8 @@ impl Owner {
             return;
         }
 
-        // A hung node that replies again and is still flagged FAIL serves no clients either: its replica is being promoted.
-        // Nor does one that replies as a replica.
+        // A hung node that replies again and is still flagged FAIL serves no clients either, because its replica is being promoted.
+        // Nor does a node that replies as a replica.
         let signs = member.map(|member| view.find_signs(member)).unwrap_or_default();
         let has_failed = matches!(signs.outage, Some(OutageReason::Failed | OutageReason::Unresponsive));
         let is_down = (has_failed && signs.is_uncovered)
@@ -175,7 +174,8 @@ impl Owner {
             return;
         }
 
-        // The poll in `served_at` has not seen it serve if that is the first one, or if it has seen nothing.
+        // The poll in `served_at` has not seen the owner serve clients if it was the first poll with this owner, or if it got no
+        // reply.
         let is_start_unseen = !self.is_silent && (self.has_missed_poll || self.served_at == view.polled_at);
         self.is_silent = true;
         self.has_missed_poll |= member.and_then(Member::info).is_none();
@@ -183,7 +183,7 @@ impl Owner {
         let Some(member) = member else { return };
         let may_serve = !is_down && !signs.is_uncovered && view.is_reported_healthy(member);
         if may_serve && view.find_peer_contact(member).reaching > 0 {
-            // Perhaps only the exporter does not reach it: then it cannot have been silent for longer than this.
+            // Perhaps only the exporter does not reach the owner. Its peers would have flagged it after a longer silence than this.
             let silence = MAX_UNFLAGGED_SILENCE * view.node_timeout();
             self.served_at = self.served_at.max(view.polled_at.minus(Duration::from_secs_f64(silence)));
         } else if is_start_unseen && let Some(silence) = view.find_peer_contact(member).silence {

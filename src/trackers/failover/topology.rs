@@ -26,9 +26,9 @@ struct LastKnownNode {
     role: Option<Role>,
     primary: Option<NodeId>,
     slots: SlotSet,
-    /// When it last reported role and slots itself; `None` if they are from its peers.
+    /// When the node last reported its role and slots itself; `None` if they are known only from its peers.
     replied_at: Option<MonotonicTime>,
-    /// When it joined; `None` if it was there before the exporter.
+    /// When the node joined; `None` if it was there before the exporter.
     joined_at: Option<MonotonicTime>,
 }
 
@@ -63,7 +63,7 @@ const MAX_FAILOVER_AGE: f64 = 86_400.0;
 /// How long a change that causes redirects is kept, in seconds.
 const MAX_CHANGE_AGE: f64 = 3600.0;
 
-/// Failovers of one shard between two polls that are followed back to the last known owner.
+/// The most failovers of one shard between two polls through which a new owner is traced back to the last known owner.
 const MAX_UNSEEN_FAILOVERS: usize = 8;
 
 /// What is known about the topology after a poll.
@@ -168,8 +168,8 @@ impl TopologyTracker {
         events
     }
 
-    /// Whether a failed node was taken out of the cluster, and is only still listed: it was a primary without slots at its
-    /// last reply, or a replica, and as many others have joined its shard since.
+    /// Whether a failed node was taken out of the cluster, and is only still listed. That holds for a primary that had no slots at
+    /// its last reply. It holds for a replica if as many replicas have joined its shard since as have failed.
     fn was_removed(&self, id: NodeId) -> bool {
         let Some(node) = self.known.get(&id).filter(|node| node.replied_at.is_some()) else { return false };
         if node.role == Some(Role::Primary) {

@@ -25,14 +25,16 @@ use reading::{Rates, TrafficReading};
 /// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.
 const MIN_COMMANDS: f64 = 20.0;
 
-/// Number of windows that show the usual rate: at least, and at most.
+/// The fewest windows that show the usual rate.
 const MIN_WINDOWS: usize = 4;
+/// The most windows that are kept for the usual rate.
 const MAX_WINDOWS: usize = 30;
 
-/// Windows for which traffic must be back. One is filled by a single burst, such as the key count of a second exporter.
+/// Number of windows for which the traffic must be back. A single burst, such as the key count of a second exporter, can fill one
+/// window.
 const CONFIRMING_WINDOWS: f64 = 2.0;
 
-/// Windows after a failover from which the other shards show how much load there is.
+/// Number of windows after a failover that must pass before the other shards are taken to show how much load there is.
 const COMPARED_WINDOWS: f64 = 3.0;
 
 /// Seconds after which the rate before a failover is outdated, unless the previous primary still redirects clients.
@@ -49,7 +51,8 @@ struct NodeTraffic {
 }
 
 impl NodeTraffic {
-    /// The median, so that a burst does not count; the rate before the fault if the load had fallen already.
+    /// The usual commands per second of the shard: the median of its windows, so that a burst does not count. If the load had already
+    /// fallen before the fault, it is the lower rate of that time.
     fn usual_commands(&self, requests: &NodeRequests) -> Option<f64> {
         if self.commands.len() < MIN_WINDOWS {
             return None;
@@ -70,14 +73,15 @@ struct WatchedFailover {
     /// Whether the previous primary has handed over, or has served its clients until the failover.
     #[serde(default)]
     is_without_outage: bool,
-    /// Whether the previous primary still redirected clients when it last replied. A handover is no excuse then.
+    /// Whether the previous primary still redirected clients when it last replied. Commands then count as missing even after a
+    /// handover.
     #[serde(default)]
     has_kept_clients: bool,
     /// Whether commands were missing, and further polls must show whether they are back.
     #[serde(skip)]
     is_returning: bool,
     slots: u32,
-    /// Keys per second that clients read from the replicas of the shard before.
+    /// Keys per second that clients read from the replicas of the shard before the failover.
     replica_lookups: f64,
     /// Commands per second of the other shards before.
     other_commands: f64,
@@ -122,7 +126,7 @@ impl TrafficTracker {
         }
 
         for (id, mut failover) in std::mem::take(&mut self.failovers) {
-            // With other slots, it has other traffic.
+            // If the number of its slots has changed, the traffic of the shard cannot be compared with that before the failover.
             let is_comparable = |new: &&Member| new.slots.len() == failover.slots || !new.is_up();
             let Some(new) = view.member(id).filter(is_comparable) else { continue };
 
@@ -162,7 +166,7 @@ impl TrafficTracker {
         self.failovers.iter().filter(|(_, it)| it.awaits_clients()).map(|(id, _)| *id).collect()
     }
 
-    /// The same, and the new primaries of which it is too early to tell.
+    /// Lists the new primaries that clients have not found yet, and those for which it is too early to tell.
     pub(crate) fn list_possibly_unfound_primaries(&self, now: MonotonicTime, limits: &Limits) -> Vec<NodeId> {
         let is_undecided = |failover: &WatchedFailover| {
             let age = now.seconds_since(failover.traffic.promoted_at);
@@ -202,7 +206,7 @@ impl TrafficTracker {
             };
 
             node.latest = rates;
-            // Otherwise an outage would be the usual traffic for the next failover.
+            // Nothing is learned until the traffic is back. Otherwise an outage would be the usual traffic for the next failover.
             if now.slots > 0 && self.failovers.get(&member.id).is_none_or(|it| it.has_returned) {
                 node.commands.push_back(rates.commands);
                 node.commands.drain(..node.commands.len().saturating_sub(MAX_WINDOWS));
@@ -210,7 +214,8 @@ impl TrafficTracker {
         }
     }
 
-    /// `None` if the change is no failover, or the shard had too few commands to tell.
+    /// Begins to measure the traffic after a failover. Returns `None` if the change is no failover, or the shard had too few commands
+    /// to tell.
     fn start_watching(
         &mut self,
         view: &ClusterView,
@@ -252,14 +257,14 @@ impl TrafficTracker {
         })
     }
 
-    /// Commands per second of all primaries but one, in the last window.
+    /// Adds up the commands per second of all owners except `primary`, in the last window.
     fn sum_other_shards(&self, view: &ClusterView, primary: NodeId) -> f64 {
         let others = view.owners().filter(|owner| owner.id != primary);
         others.filter_map(|owner| Some(self.nodes.get(&owner.id)?.latest.commands)).sum()
     }
 }
 
-/// Both primaries, and the replicas of either.
+/// Lists the old and the new primary of a failover, and the replicas of either.
 fn nodes_of_shard<'a>(
     view: &'a ClusterView,
     traffic: &FailoverTraffic,
@@ -317,7 +322,8 @@ impl WatchedFailover {
 
         // Clients with READONLY may go on reading from the previous primary, and commands without keys work there, too.
         let reads = (replica_lookups - self.replica_lookups).max(0.0);
-        // It also counts the writes that it replicates. Clients that it redirects may send it anything while they try again.
+        // The previous primary also counts the writes that it replicates. Clients that it redirects may send it any command while
+        // they try again, so its commands do not count then.
         let beyond_writes = match commands {
             Some(new) if !self.traffic.is_redirected() => old.commands - new,
             _ => 0.0,
@@ -325,8 +331,8 @@ impl WatchedFailover {
         self.traffic.now = commands.map(|commands| commands + (reads + old.published).max(beyond_writes));
     }
 
-    /// Commands per second of the new primary in the median poll of the window. Somebody who runs `check` during the incident adds
-    /// thousands of commands to one poll.
+    /// Commands per second of the new primary: the median of the polls in the window. A mean would be too high, because somebody who
+    /// runs `check` during the incident adds thousands of commands to one poll.
     fn median_commands(&self) -> Option<f64> {
         let polls = self.readings.get(&self.traffic.new_primary)?.list_steps();
         lower_median(
@@ -355,9 +361,11 @@ impl WatchedFailover {
         self.has_returned.then(|| Event::TrafficReturned { node: new.label.clone(), id: new.id, seconds })
     }
 
-    /// Fewer commands alone prove nothing, because a job may have ended. The previous primary must still redirect clients, or the
-    /// fall must have begun when it failed. If it is back and nobody uses it, only what the other shards have not lost too is
-    /// missing. In all other cases these prove nothing: clients that wait for one node send less to all.
+    /// Whether the new primary lacks commands because of the failover. Fewer commands alone prove nothing, because a job may have
+    /// ended. So the previous primary must still redirect clients, or the fall must have begun when it failed.
+    ///
+    /// If the previous primary is back and nobody uses it, only the fall beyond that of the other shards counts. In all other cases
+    /// the other shards prove nothing, because clients that wait for one node send less to all nodes.
     fn is_missing(&self, age: f64, other_commands: f64, limits: &Limits) -> bool {
         if self.has_returned || self.enough_since.is_some() {
             return false;

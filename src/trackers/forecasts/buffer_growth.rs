@@ -11,7 +11,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
-/// The times over which the means are taken, in seconds: for forecasts of hours, and of days.
+/// The windows of the moving means, in seconds. The first is for forecasts of hours, and the second for forecasts of days.
 const WINDOWS: [f64; 2] = [900.0, 86_400.0];
 
 /// Moving means in bytes for each window, by node, in the order of [`BufferKind::ALL`].
@@ -32,7 +32,7 @@ impl BufferGrowth {
         }
     }
 
-    /// The buffer that has grown most during a trend, of these kinds on these nodes; `None` if none has grown.
+    /// Finds the buffer that has grown most during a trend, among these `kinds` on these `nodes`; `None` if none has grown.
     pub(super) fn find_fastest(
         &self,
         nodes: &[Node<'_>],

@@ -40,22 +40,22 @@ impl Resource {
 /// How much of a resource a node uses, in bytes, in connections or as a share of the time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Usage {
-    /// The node.
+    /// The node that uses the resource.
     pub node: NodeId,
-    /// The resource.
+    /// The resource that is measured.
     pub resource: Resource,
-    /// What is used.
+    /// The amount in use.
     pub used: f64,
-    /// What can be used.
+    /// The amount that the node can use.
     pub limit: f64,
-    /// What else is known of it.
+    /// What explains the usage.
     pub detail: UsageDetail,
 }
 
 /// What explains the usage of a resource.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum UsageDetail {
-    /// Nothing.
+    /// The resource has no details.
     None,
     /// What is in memory.
     Memory {
@@ -73,7 +73,7 @@ pub enum UsageDetail {
 pub struct Forecast {
     /// The latest sample.
     pub usage: Usage,
-    /// Its growth; `None` if the next full sync will fail as things are.
+    /// The growth of the usage; `None` if the next full sync will fail even without growth.
     pub trend: Option<Trend>,
     /// What grows, as part of a sentence.
     pub cause: &'static str,

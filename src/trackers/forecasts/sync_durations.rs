@@ -19,7 +19,7 @@ const MAX_GROWTH: f64 = 4.0;
 /// A full sync in progress.
 #[derive(Clone, Copy, Debug)]
 struct RunningSync {
-    /// The primary, and its `sync_full`: another attempt has another number.
+    /// The primary, and its counter `sync_full`. Each new attempt raises that counter.
     attempt: (NodeId, u64),
     since: MonotonicTime,
     seconds: f64,
@@ -31,7 +31,7 @@ pub(super) struct SyncDurations {
     /// By replica.
     #[serde(skip)]
     running: BTreeMap<NodeId, RunningSync>,
-    /// Seconds and `used_memory` of the last one that succeeded, for both of its nodes.
+    /// The seconds and the `used_memory` of the last full sync that succeeded. The replica and the primary both have an entry.
     finished: BTreeMap<NodeId, (f64, u64)>,
 }
 

@@ -24,14 +24,14 @@ use rce_cluster::model::time::MonotonicTime;
 /// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
 const MAX_MISSED: u64 = 1440;
 
-/// Share of a shard's growth that no other reaches if it grows alone.
+/// A shard counts as the only one that grows if each other shard has less than this share of its growth.
 const SLOW_GROWTH: f64 = 0.25;
 
 /// The history of one resource of one node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct ResourceHistory {
     used: UsageSeries,
-    /// Buffers and keys, for memory.
+    /// The history of the buffers, and that of the number of keys. Only resources of memory have them.
     contents: Option<Box<[UsageSeries; 2]>>,
     /// Slots of the shard at the last sample.
     slots: Option<u32>,
@@ -110,7 +110,7 @@ impl ForecastTracker {
             let Some(member) = view.member(usage.node) else { continue };
             let slots = view.primary_of(member).unwrap_or(member).slots.len();
             let history = self.resources.entry((usage.node, usage.resource)).or_default();
-            // What comes with new slots ends with the resharding.
+            // Growth that comes with new slots ends with the resharding, so it is not sampled.
             let gains_slots = history.slots.replace(slots).is_some_and(|before| before < slots);
             history.measured = (!gains_slots).then_some(usage);
         }
@@ -180,7 +180,7 @@ impl ResourceHistory {
         }
     }
 
-    /// Adds what was measured as a sample.
+    /// Adds the usage in `measured` as a sample.
     fn add_sample(&mut self) {
         let Some(usage) = self.measured else { return self.skip_sample() };
         self.used.add(Some(usage.used));
@@ -191,7 +191,7 @@ impl ResourceHistory {
         }
     }
 
-    /// Forecasts from what was measured.
+    /// Takes the usage in `measured`, and forecasts when it reaches its limit.
     fn forecast(&mut self) -> Option<Forecast> {
         let usage = self.measured.take()?;
         let trend = self.used.forecast(usage.limit);
@@ -220,7 +220,7 @@ impl ResourceHistory {
         growth.is_some_and(|growth| growth > trend.per_second / 2.0)
     }
 
-    /// What explains at least half of the growth.
+    /// Names the cause that explains at least half of the growth, as part of a sentence.
     fn find_cause(&self, usage: &Usage, trend: &Trend) -> &'static str {
         let new_keys = self.contents.as_deref().and_then(|[_, keys]| keys.growth_during(trend));
         let half = trend.per_second / 2.0;

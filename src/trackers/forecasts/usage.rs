@@ -57,8 +57,10 @@ fn measure_memory(node: Node<'_>) -> Option<Usage> {
     Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
 }
 
-/// The first node without `maxmemory` stands for its machine. If all have one, the first node does once they are all full: `maxmemory`
-/// ends the growth of the keys, but not that of the resident memory.
+/// Measures the resident memory of a machine, if `node` stands for that machine. The first node without `maxmemory` does.
+///
+/// If all nodes have a `maxmemory`, the first node stands for the machine once they are all full. `maxmemory` ends the growth of the
+/// keys, but not that of the resident memory.
 fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
     let nodes = hosts.nodes_of_machine(node.member);
     let unlimited = nodes.iter().find(|node| node.maxmemory().is_none());
@@ -116,7 +118,8 @@ fn measure_backlog(node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
 fn measure_sync_buffer(view: &ClusterView, node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
     let limits = node.replica_buffer_limits()?;
     let soft = if seconds > limits.soft_seconds { limits.soft } else { None };
-    // What is written in the whole sync at the rate that stays above the soft limit for just too long.
+    // Converts the soft limit into bytes of a whole sync. For example, a sync of 180 s survives a soft limit of 64 MB for 60 s if the
+    // buffer needs 120 s to reach 64 MB. So 96 MB may be written.
     let soft = soft.map(|soft| (soft as f64 * seconds / (seconds - limits.soft_seconds)) as u64);
     let limit =
         limits.hard.into_iter().chain(soft).min()?.saturating_add(find_buffer_of_replicas(view, node)?);

@@ -14,14 +14,15 @@ pub const SAMPLE_SECONDS: f64 = 60.0;
 /// Seconds up to which a forecast is urgent.
 pub const WITHIN_HOURS: f64 = 6.0 * 3600.0;
 
-/// Share of the comparisons that must show growth, for a forecast to begin and to go on.
+/// Share of the comparisons that must show growth for a forecast to begin.
 const CERTAINTY: f32 = 0.9;
+/// Share of the comparisons that must show growth for a forecast to go on.
 const CERTAINTY_TO_GO_ON: f32 = 0.6;
 
-/// Speed in the last third of the comparisons, as a share of that before, below which growth slows down.
+/// Growth counts as slowing down if the last third of the comparisons shows less than this share of the earlier speed.
 const MIN_SPEED: f32 = 0.9;
 
-/// How much further than its horizon a forecast that has begun may reach.
+/// Factor by which the horizon is longer for a forecast that has already begun.
 const HORIZON_TO_GO_ON: f64 = 1.5;
 
 /// A resolution at which usage is kept and compared.
@@ -34,11 +35,11 @@ struct Scale {
     lag: usize,
     /// Number of comparisons.
     comparisons: usize,
-    /// Hours of history that it needs. Until then, its growth may be that of every morning.
+    /// Hours of history that a forecast at this scale needs. With less, the growth may be that of every morning.
     min_hours: usize,
-    /// Share of the limit below which it makes no forecast. Fast growth is often an import that ends.
+    /// Share of the limit below which this scale makes no forecast. Fast growth is often an import that ends.
     min_share: f32,
-    /// Seconds that it looks ahead.
+    /// Seconds that a forecast at this scale looks ahead.
     horizon: f64,
 }
 
@@ -64,14 +65,15 @@ const SCALES: [Scale; 3] = [
     },
 ];
 
-/// Indices in [`SCALES`].
+/// Index of the scale of minutes in [`SCALES`].
 const MINUTES: usize = 0;
+/// Index of the scale of hours in [`SCALES`].
 const HOURS: usize = 2;
 
 /// Growth that reaches a limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Trend {
-    /// Seconds until it does.
+    /// Seconds until the limit is reached.
     pub seconds_left: f64,
     /// Growth per second.
     pub per_second: f64,
@@ -100,11 +102,11 @@ struct Samples {
     /// Oldest first; NaN where nothing was measured.
     #[serde(with = "rce_cluster::model::stored::samples")]
     peaks: VecDeque<f32>,
-    /// The peak since the last of them.
+    /// The highest usage since the last entry of `peaks`.
     pending: Option<f32>,
     /// Whether there is a peak that no forecast has seen.
     has_new_peak: bool,
-    /// The growth per lag, while there is a forecast.
+    /// The growth between two compared samples (see [`Scale::lag`]), while there is a forecast.
     growth: Option<f32>,
 }
 
@@ -144,7 +146,8 @@ impl UsageSeries {
         })
     }
 
-    /// Growth per second during the trend of another series, however uncertain.
+    /// Measures the growth per second of this series in the time that the `trend` of another series covers. The growth need not be
+    /// certain.
     pub fn growth_during(&self, trend: &Trend) -> Option<f64> {
         let scale = &SCALES[trend.scale];
         Some(f64::from(median(&self.compare(trend.scale)?)) / scale.to_seconds(scale.lag))
@@ -175,7 +178,8 @@ impl UsageSeries {
         }
         self.scales[index].growth = Some(growth);
 
-        // Days differ too much to tell the hour, unless growth is even, and the least that was seen is enough.
+        // Days differ too much to predict the hour. So a trend over days is urgent only if the growth is even, and even the least
+        // daily growth reaches the limit within hours.
         let is_urgent = seconds_left <= WITHIN_HOURS
             && (index != HOURS
                 || self.least_daily_growth().is_some_and(|least| {
@@ -194,7 +198,8 @@ impl UsageSeries {
         self.compare(HOURS)?.into_iter().reduce(f32::min).filter(|least| *least > 0.0)
     }
 
-    /// Seconds until the limit, if the samples of the last lag repeat, each time higher by `growth`.
+    /// Computes the seconds until the limit is reached. It assumes that the last [`Scale::lag`] samples repeat, each time higher by
+    /// `growth`.
     fn project(&self, index: usize, growth: f32, limit: f32) -> f64 {
         let scale = &SCALES[index];
         let mut seconds = f64::INFINITY;
@@ -207,7 +212,8 @@ impl UsageSeries {
         seconds - (self.minutes % scale.minutes) as f64 * SAMPLE_SECONDS
     }
 
-    /// The growth per lag, if it is certain enough. A forecast that `goes_on` needs less, so that it does not come and go.
+    /// Finds the growth between two compared samples, if it is certain enough. A forecast that `goes_on` needs less certainty, so
+    /// that it does not come and go.
     fn fit(&self, index: usize, limit: f32, goes_on: bool) -> Option<f32> {
         let scale = &SCALES[index];
         let peak = self.scales[index].peaks.iter().rev().take(scale.lag).copied().fold(0.0, f32::max);
@@ -232,13 +238,14 @@ impl UsageSeries {
 
         let early = median(&differences[..count / 3]);
         let late = median(&differences[count - count / 3..]);
-        // Where every day is higher than the one before, a new peak is no news at a finer scale.
+        // If every day is higher than the one before, a finer scale must exceed the usual peak by more than that daily growth.
         let expected = if index == HOURS { 0.0 } else { self.least_daily_growth().unwrap_or(0.0) };
         (late >= early.max(growth) * MIN_SPEED && peak - growth > self.usual_peak(scale) + expected)
             .then_some(growth)
     }
 
-    /// By how much each recent sample exceeds the one a lag before, oldest first; `None` if too many are missing.
+    /// Computes by how much each recent sample exceeds the one [`Scale::lag`] samples earlier, oldest first. Returns `None` if more
+    /// than a quarter of these differences is missing.
     fn compare(&self, index: usize) -> Option<Vec<f32>> {
         let scale = &SCALES[index];
         let peaks = &self.scales[index].peaks;
@@ -249,8 +256,8 @@ impl UsageSeries {
         (differences.len() * 4 >= scale.comparisons * 3).then_some(differences)
     }
 
-    /// The highest usage before the compared samples. The highest of several days does not count unless it is the last: one
-    /// incident must not hide the next for a week.
+    /// Finds the highest usage before the compared samples. With more than three days of history, the highest day is left out unless
+    /// it is the last day. Otherwise one incident would hide the next for a week.
     fn usual_peak(&self, scale: &Scale) -> f32 {
         let compared_hours = ((scale.lag + scale.comparisons) * scale.minutes).div_ceil(60);
         let earlier = Vec::from_iter(self.scales[HOURS].peaks.iter().rev().skip(compared_hours).copied());

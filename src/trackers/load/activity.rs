@@ -20,9 +20,10 @@ const MIN_USUAL: usize = 2;
 const MAX_USUAL: usize = 6;
 /// Wake-ups that must be missing. One or two are a matter of timing.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
-/// Missing wake-ups must explain 80 % of a delay up to so many seconds, and half of the rest: 2.6 s of a delay of 4 s.
+/// Seconds up to which a delay is short. Missing wake-ups must explain 80 % of the short part of a delay, and half of the rest. For a
+/// delay of 4 s, that is 2.6 s.
 const SHORT_DELAY: f64 = 2.0;
-/// Weight of the first seconds of a delay. Its mean with 1 is the 80 % of [`SHORT_DELAY`].
+/// Weight of the short part of a delay. The mean of this weight and 1 gives the 80 % that [`SHORT_DELAY`] describes.
 const SHORT_DELAY_WEIGHT: f64 = 0.6;
 /// Wake-ups that a probe causes: its connection, its login, its PING and its end.
 const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
@@ -185,7 +186,7 @@ impl ActivityTracker {
         let expected_wake_ups = lowest_rate * seconds;
         let missing_wake_ups = expected_wake_ups - growth.wake_ups;
 
-        // A short delay takes away fewer wake-ups than an uneven load does.
+        // An uneven load can take away more wake-ups than a short delay does, so more must be missing than chance explains.
         let spread = self.usual.iter().map(|usual| usual.wake_ups - lowest_rate).fold(0.0, f64::max);
         let by_chance = (spread * seconds).min(expected_wake_ups / 3.0).max(MIN_MISSING_WAKE_UPS);
         let seconds_to_explain = f64::midpoint(delay, delay.min(SHORT_DELAY) * SHORT_DELAY_WEIGHT);

@@ -14,14 +14,14 @@ pub(super) fn is_flush(command: &str) -> bool {
     matches!(command, "flushall" | "flushdb" | "sflush")
 }
 
-/// The time that is left for flushes, of the time in the main thread and that of each command.
+/// Computes the time that flushes can have taken in the main thread: its time for all commands, less that of the other commands.
 pub(super) fn measure_time_left<'a>(main_thread: f64, commands: impl Iterator<Item = (&'a str, f64)>) -> f64 {
     let others: f64 = commands.filter(|(name, _)| !is_flush(name)).map(|(_, time)| time).sum();
     (main_thread - others).max(0.0)
 }
 
-/// Whether an entry of the slow log is a flush, and the counters since the start of the server do not show that flushes have blocked
-/// it for half as long.
+/// Whether an entry of the slow log is a flush that ran in the background. That is assumed if all flushes since the start of the
+/// server have blocked it for less than half of the entry's `seconds`.
 pub(super) fn has_run_in_background(snapshot: &NodeSnapshot, command: &str, seconds: f64) -> bool {
     let Some((micros, counts)) = snapshot.unsigned(MAIN_THREAD_MICROS).zip(snapshot.command_counts.as_ref())
     else {

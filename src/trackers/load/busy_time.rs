@@ -24,12 +24,12 @@ pub(super) struct BusyReading {
     /// When the reply arrived. A busy server writes it long after the query was sent.
     pub(super) at: MonotonicTime,
     thread: Option<ThreadTime>,
-    /// Reads by I/O threads for which the main thread waits in a loop, as that of Valkey does.
+    /// Number of reads by I/O threads for which the main thread has waited in a busy loop. Only Valkey waits like that.
     awaited_reads: u64,
 }
 
 impl BusyReading {
-    /// `None` if the node has not replied.
+    /// Reads the counters of a reply; `None` if the node has not replied.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
         Some(Self {
@@ -46,7 +46,7 @@ impl BusyReading {
         self.thread.is_some_and(|thread| thread.elapsed.is_none())
     }
 
-    /// `None` if the server does not report the time of its main thread.
+    /// Measures how busy the main thread was since an earlier reading; `None` if the server does not report the time of that thread.
     pub(super) fn measure_busy_since(&self, earlier: &Self, span: Span) -> Option<Busy> {
         let (now, then) = self.thread.zip(earlier.thread)?;
         let share =
@@ -54,7 +54,7 @@ impl BusyReading {
         let cpu = share(now.cpu, then.cpu);
         let elapsed = share(now.elapsed, then.elapsed);
 
-        // It has gone down in a reset that no other counter shows, and the CPU time would overstate the load.
+        // The elapsed time has gone down in a reset that no other counter shows. The CPU time alone would overstate the load.
         if elapsed.is_none() && now.elapsed.and(then.elapsed).is_some() {
             return None;
         }
@@ -103,7 +103,7 @@ pub(super) enum Counter {
 }
 
 impl Counter {
-    /// Their fields, in order.
+    /// The field of INFO for each counter, in the order of the variants.
     const ALL: [&str; 13] = [
         "total_commands_processed",
         "total_connections_received",
@@ -135,7 +135,7 @@ pub(super) struct Calls<'a> {
 }
 
 impl CommandReading {
-    /// `None` unless this poll has read INFO commandstats.
+    /// Reads the counters of a reply; `None` unless this poll has read INFO commandstats.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot, reading: BusyReading) -> Option<Self> {
         if snapshot.command_stats_at != Some(snapshot.queried_at) {
             return None;
@@ -165,7 +165,8 @@ impl CommandReading {
             }
         }
 
-        // The counter grows with each poll on servers that have it. A script has the time of its commands a second time.
+        // The time of the main thread grows with each poll, so 0 means that the server does not report it. Scripts are left out,
+        // because their time repeats that of their commands.
         let main_thread =
             self.counters.growth_since(&earlier.counters, Counter::MainThreadMicros, span) / 1e6;
         if main_thread > 0.0 && all.iter().any(|calls| is_flush(calls.name)) {
@@ -178,7 +179,7 @@ impl CommandReading {
         all
     }
 
-    /// Whether the calls of a command since the server started add up to so many seconds, and take a tenth of that on average.
+    /// Whether some command has taken `seconds` in total since the server started, and a tenth of `seconds` per call on average.
     pub(super) fn has_slow_command(&self, seconds: f64) -> bool {
         self.counts.iter().any(|(_, counts)| {
             let total = counts.count(CallField::Micros) as f64 / 1e6;

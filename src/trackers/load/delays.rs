@@ -22,7 +22,7 @@ const MIN_HELD_UP: usize = 3;
 /// The last requests of the exporter to one node that were held up without a stall.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DelayTracker {
-    /// The times of their polls, oldest first.
+    /// The time of the poll of each such request, oldest first.
     held_up: VecDeque<MonotonicTime>,
 }
 
@@ -47,7 +47,7 @@ impl DelayTracker {
     }
 }
 
-/// Counts the waits that were as long as a stall, beyond the usual time of a reply. Those for a lost packet are left out.
+/// Counts the waits for PINGs that exceeded the usual time of a reply by as much as a stall. Waits for a lost packet are left out.
 fn count_long_waits(snapshot: &NodeSnapshot, load: &NodeLoad, limits: &Limits) -> usize {
     let Some(usual) = load.usual_response else { return 0 };
     let shortest = usual + find_shortest_stall(limits);

@@ -16,14 +16,14 @@ use rce_cluster::parse::slow_log::SlowLog;
 pub struct ThreadTime {
     /// Time on a processor. Valkey's main thread also spends it while it waits for I/O threads.
     pub(crate) cpu: Option<f64>,
-    /// Time outside of waiting for clients. It includes waiting for the disk or for a processor.
+    /// All time in which the thread did not wait for clients. It includes waiting for the disk or for a processor.
     pub(crate) elapsed: Option<f64>,
     /// Whether `elapsed` leaves out the waiting for I/O threads.
     pub(crate) is_exact: bool,
 }
 
 impl ThreadTime {
-    /// `None` if the node has not replied, or reports neither time.
+    /// Reads the times in a reply; `None` if the node has not replied, or reports neither time.
     pub fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
         let number = |field| info.number(field).map(Number::as_f64);
@@ -46,7 +46,7 @@ impl ThreadTime {
 /// How busy a main thread was within some time.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Busy {
-    /// The share in which it could not have served another client, from 0 to 1.
+    /// The share of the time in which the thread could not have served another client, from 0 to 1.
     pub share: f64,
     /// The share in which it ran on a processor; `None` if that is not reported.
     pub cpu: Option<f64>,
@@ -68,7 +68,7 @@ impl Busy {
 #[derive(Clone, Debug, PartialEq)]
 pub struct CommandTime {
     pub name: CommandName,
-    /// The share of a script includes that of the commands which it calls.
+    /// The share of the elapsed time that the command takes. The share of a script includes the commands that it calls.
     pub share: f64,
     pub calls_per_second: f64,
 }
@@ -82,21 +82,21 @@ impl CommandTime {
 /// What a main thread does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// It runs commands.
+    /// The thread runs commands.
     Commands,
-    /// It looks for expired keys and removes them.
+    /// The thread looks for expired keys and removes them.
     Expiry,
-    /// It evicts keys. This is an estimate.
+    /// The thread evicts keys. This time is an estimate.
     Eviction,
-    /// It starts a child process that writes a snapshot.
+    /// The thread starts a child process that writes a snapshot.
     Fork,
-    /// It defragments memory.
+    /// The thread defragments memory.
     Defragmentation,
-    /// It accepts and closes connections. This is an estimate.
+    /// The thread accepts and closes connections. This time is an estimate.
     Connections,
-    /// It reads requests and writes replies, and does all other work. This is an estimate.
+    /// The thread reads requests and writes replies, and does all other work. This time is an estimate.
     Network,
-    /// It waits for a disk or a processor.
+    /// The thread waits for a disk or a processor.
     Waiting,
 }
 
@@ -132,8 +132,9 @@ impl Activity {
 pub struct Traffic {
     pub commands: f64,
     pub connections: f64,
-    /// Reads from clients, and writes to them.
+    /// Reads from clients.
     pub reads: f64,
+    /// Writes to clients.
     pub writes: f64,
     pub bytes_received: f64,
     pub bytes_sent: f64,
@@ -179,17 +180,17 @@ impl TimeUse {
 /// Replies of a node that are much slower than usual.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SlowReplies {
-    /// Their share of the replies since the first of them.
+    /// The share of slow replies among all replies since the first slow one.
     pub share: f64,
-    /// Their median time.
+    /// The median time of the slow replies.
     pub seconds: f64,
     /// The time of the node's fast replies; that of its peers if it has had none.
     pub usual_seconds: f64,
-    /// When the first one came.
+    /// When the first slow reply came.
     pub since: MonotonicTime,
     /// The fall of the node's successful requests that began with them.
     pub fall: Option<RequestFall>,
-    /// Whether most of them came in polls in which most nodes were late.
+    /// Whether most of the slow replies came in polls in which most nodes were late.
     pub are_most_nodes_late: bool,
 }
 
@@ -207,7 +208,7 @@ pub struct LinkDelay {
     pub seconds: f64,
     /// Bytes per second that the node has sent and received in that time.
     pub bytes: f64,
-    /// The same in the times without a delay; `None` if there was no such time.
+    /// Bytes per second that the node has sent and received in the times without a delay; `None` if there was no such time.
     pub calm_bytes: Option<f64>,
 }
 
@@ -232,27 +233,27 @@ impl Delays {
 /// The load of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLoad {
-    /// Of the last 15 seconds; `None` until the node has replied twice, and while it loads its data.
+    /// How busy the main thread was in the last 15 seconds; `None` until the node has replied twice, and while it loads its data.
     pub busy: Option<Busy>,
     pub time_use: Option<Arc<TimeUse>>,
-    /// The same when the node was neither saturated nor slow, up to ten minutes before it became so.
+    /// The time use when the node was neither saturated nor slow, up to ten minutes before it became so.
     pub usual_time_use: Option<Arc<TimeUse>>,
     /// Whether the main thread has no time left.
     pub is_saturated: bool,
     pub slow_replies: Option<SlowReplies>,
-    /// `None` unless the path to the node loses many packets.
+    /// The lost packets on the path to the node; `None` unless they are many.
     pub packet_loss: Option<PacketLoss>,
-    /// It is also known in a poll without a reply.
+    /// What holds up requests to the node. It is also known in a poll without a reply.
     pub delays: Delays,
     /// The delays of the last five minutes, oldest first.
     pub link_delays: Arc<[LinkDelay]>,
-    /// Seconds of its fastest recent reply.
+    /// Seconds of the node's fastest recent reply.
     pub usual_response: Option<f64>,
     /// The stalls that this poll has added.
     pub(crate) new_stalls: Vec<Stall>,
     /// The commands that have entered its slow log since the exporter started; `None` if they cannot be counted.
     pub slow_commands: Option<u64>,
-    /// Its recent stalls, oldest first, the short ones included.
+    /// The node's recent stalls, oldest first, the short ones included.
     pub stalls: Arc<[Stall]>,
     /// The number and the seconds of its stalls since the exporter started; `None` if it does not report its commands.
     pub stall_totals: Option<(u64, f64)>,
@@ -260,6 +261,6 @@ pub struct NodeLoad {
     pub needs_slow_log: bool,
     /// Whether its slow log may have entries that were not read yet.
     pub is_slow_log_outdated: bool,
-    /// `None` if it was not read.
+    /// The slow log of the node; `None` if it was not read.
     pub slow_log: Option<SlowLog>,
 }

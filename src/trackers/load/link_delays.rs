@@ -10,7 +10,8 @@ use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::{SHORTEST_STALL, Scope};
 
-/// Share of the time for which single connections may wait. A loss of 5 % takes about half of it.
+/// Share of the time for which single connections may wait without counting as a delay. A packet loss of 5 % takes about half of this
+/// share.
 const TOLERATED_LOSS_TIME: f64 = 0.2;
 /// Weight of the newest interval in the mean of the intervals without a delay.
 const CALM_WEIGHT: f64 = 0.2;
@@ -29,7 +30,7 @@ struct LinkCounters {
 struct WaitedSeconds {
     on_one_connection: f64,
     on_each_connection: f64,
-    /// Stalls, and waits with an unknown cause.
+    /// The seconds of stalls, and of waits with an unknown cause.
     other: f64,
 }
 
@@ -40,7 +41,8 @@ pub(super) struct LinkDelays {
     readings: Readings<LinkCounters>,
     waited: WaitedSeconds,
     calm: Option<LinkCounters>,
-    /// Bytes per second of the previous interval. A server counts them before they wait in the queue of its link.
+    /// Bytes per second of the previous interval. A server counts bytes before they wait in the queue of its link, so they can delay
+    /// the next interval.
     previous_bytes: f64,
 }
 

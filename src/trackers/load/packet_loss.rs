@@ -9,11 +9,11 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// Share of the requests that may lose a packet.
 const TOLERATED_SHARE: f64 = 1.0 / 7.0;
-/// Losses above that share from which the loss is heavy. It stays so until none is left.
+/// Number of losses above [`TOLERATED_SHARE`] from which the loss is heavy. The loss stays heavy until no such excess is left.
 const HEAVY_EXCESS: f64 = 15.0;
-/// The most losses above that share that are remembered.
+/// The most losses above [`TOLERATED_SHARE`] that are remembered.
 const MAX_EXCESS: f64 = 30.0;
-/// Number of losses that are no single mishap.
+/// Number of lost packets from which the path counts as lossy. Fewer can be a single mishap.
 const MIN_LOST: u64 = 3;
 /// Requests in a row without a loss after which the loss has ended.
 const CLEAN_REQUESTS: u64 = 60;
@@ -53,7 +53,7 @@ impl LossTracker {
         (self.is_heavy && self.missed_polls <= MAX_MISSED_POLLS).then_some(self.counts)
     }
 
-    /// Whether the loss is above the limit now, also if that may still be chance.
+    /// Whether the loss is above [`TOLERATED_SHARE`] now, even if that may still be chance.
     pub(super) fn is_lossy(&self) -> bool {
         self.counts.lost >= MIN_LOST
     }

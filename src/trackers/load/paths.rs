@@ -14,9 +14,10 @@ use crate::requests::FallWatch;
 pub(super) struct NodePath {
     /// Seconds by which its usual response time exceeds that of the fastest node; `None` until it has one.
     pub(super) excess_seconds: Option<f64>,
-    /// Its usual response time, while slow replies cost requests. If all nodes are slow, no difference shows that.
+    /// The node's usual response time, stored while slow replies cost requests. If all nodes are slow, `excess_seconds` cannot show
+    /// that.
     pub(super) held_usual_seconds: Option<f64>,
-    /// Whether its requests fell when its replies became late.
+    /// Follows whether the node's requests fell when its replies became late.
     pub(super) late_replies: FallWatch,
     owns_slots: bool,
 }

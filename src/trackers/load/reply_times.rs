@@ -27,17 +27,20 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Number of the last queries that are judged.
 const WINDOW: u64 = 40;
-/// Number of slow replies that are needed at least, and the seconds between the first and the last of them.
+/// The fewest slow replies that are reported.
 const MIN_SLOW: usize = 4;
+/// The fewest seconds between the first and the last of the slow replies.
 const MIN_SECONDS: f64 = 10.0;
-/// Probability of a row of fast replies, at the share of slow ones so far, below which the trouble is over.
+/// The slow replies are over when the row of fast replies since then has less than this probability. For example, if half of the
+/// replies were slow, seven fast ones in a row end the trouble.
 const MIN_CHANCE: f64 = 0.01;
 /// Seconds without a slow reply after which nothing is reported, until the next slow reply. It is less than the hold of `node_slow`.
 const MAX_QUIET_SECONDS: f64 = 40.0;
-/// The time without a slow reply must also have more than so many queries.
+/// Number of queries without a slow reply that must be exceeded, in addition to [`MAX_QUIET_SECONDS`].
 const MAX_QUIET_QUERIES: u64 = 4;
-/// The usual time is the shortest within so many periods of so many seconds. So a longer path becomes usual within an hour.
+/// The usual response time is the shortest one in this number of periods. So a longer path becomes usual within an hour.
 const PERIODS: usize = 6;
+/// Length of one such period, in seconds.
 const PERIOD_SECONDS: f64 = 600.0;
 /// Busy share from which a node may never reply at once, so that its replies do not show the length of its path.
 const MAX_USUAL_BUSY: f64 = 0.85;
@@ -45,7 +48,8 @@ const MAX_USUAL_BUSY: f64 = 0.85;
 const MIN_BUSY: f64 = 0.5;
 /// Number of the last queries that the network must hold up for the link of a node to be broken.
 const MIN_LOST: u32 = 14;
-/// Number of the first queries in which the usual time is limited by that of the other nodes. Some may miss the first polls.
+/// Number of first queries during which the usual time of a node is limited by that of the other nodes. It takes several, because
+/// some nodes may miss the first polls.
 const FIRST_QUERIES: u64 = 12;
 
 /// A slow or missing reply.
@@ -54,7 +58,7 @@ struct SlowReply {
     /// Number of the query.
     query: u64,
     at: MonotonicTime,
-    /// `None` if it was missing.
+    /// The time of the reply; `None` if the reply was missing.
     seconds: Option<f64>,
     are_most_nodes_late: bool,
 }
@@ -209,7 +213,7 @@ impl ReplyTimes {
             return is_broken && !is_lost && !surroundings.do_most_lose_packets;
         }
 
-        // The list of stalls has it already, together with those that no poll has met.
+        // A measured stall is already in the list of stalls, together with the stalls that no poll has met.
         let is_stall = snapshot.pings.sent > 0
             && wait.is_some_and(|it| {
                 it.scope == Scope::Node && it.seconds() >= find_tolerated_wait(surroundings.limits)
@@ -218,7 +222,7 @@ impl ReplyTimes {
         is_busy || !(is_stall || may_be_own_path)
     }
 
-    /// Adds a response time to those that show what is usual. A slow reply does not if its node is busy, or may be so.
+    /// Adds a response time to those that show what is usual. A slow reply is left out if its node is busy, or may be busy.
     fn learn(&mut self, at: MonotonicTime, seconds: f64, busy: Option<f64>, limits: &Limits) {
         let is_first = self.queries == 0;
         let is_fast = !is_late(seconds, self.usual().unwrap_or(0.0), limits);

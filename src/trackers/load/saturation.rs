@@ -21,7 +21,8 @@ pub(super) fn find_busy_limit(load: &NodeLoad, limits: &Limits) -> f64 {
     limits.busy_ratio - if load.is_saturated { HYSTERESIS } else { 0.0 }
 }
 
-/// A thread that mostly waits is saturated only if its replies are slow.
+/// Whether the main thread is busy for at least the share `limit`. A thread that mostly waits is saturated only if its replies are
+/// slow.
 pub(super) fn is_saturated(load: &NodeLoad, limit: f64) -> bool {
     let commands = load.time_use.as_ref().map_or(0.0, |time| time.share_of(Activity::Commands));
     load.busy.is_some_and(|busy| {

@@ -81,7 +81,7 @@ impl SeriesTracker {
         }
     }
 
-    /// The point of each column.
+    /// Measures the point of each shard in this poll, by the index of its column.
     fn measure_shards(
         &self,
         view: &ClusterView,
@@ -102,8 +102,8 @@ impl SeriesTracker {
         sums.iter().map(ShardSum::to_point).collect()
     }
 
-    /// Finishes the current step, and those that lie between it and `next`. These have no poll of their own. They get the
-    /// figures of the latest poll if that came `on_time`, so that a long poll interval leaves no gaps.
+    /// Finishes the current step, and the skipped steps between it and `next`, which have no poll of their own. If the latest poll
+    /// came `on_time`, the skipped steps get its figures, so that a long poll interval leaves no gaps.
     fn finish_steps(&mut self, next: u64, on_time: bool) {
         let series = &mut self.series;
         let finished = Arc::make_mut(&mut series.finished);
@@ -120,7 +120,7 @@ impl SeriesTracker {
 /// What the nodes of one shard add up to in one poll. In a split brain it has two owners.
 #[derive(Clone, Default)]
 struct ShardSum {
-    /// Response time and busy share of its owners; `None` if it has none.
+    /// The response time and the busy share of the shard's owners; `None` if the shard has no owner.
     owners: Option<Point>,
     requests: f64,
     failed: f64,

@@ -11,7 +11,7 @@ const SLOTS_OF_KIND: usize = 5;
 /// A slot that keeps its node busy.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct HotSlot {
-    /// The slot.
+    /// The number of the slot.
     pub slot: u16,
     /// Number of its keys.
     pub keys: u64,

@@ -96,7 +96,7 @@ impl SlowLogTracker {
         self.was_reset = false;
     }
 
-    /// Counts the new ones among the newest entries, which begin with the newest.
+    /// Counts the entries that are new since the last reading. `entries` begins with the newest entry.
     fn add_entries(&mut self, entries: &[SlowCommand]) {
         let Some(newest) = entries.first() else {
             if self.was_reset {
@@ -123,7 +123,8 @@ impl SlowLogTracker {
         }
     }
 
-    /// The number of entries that an empty log has got, of which so many were `received`; `None` if some may be gone.
+    /// Counts the slow commands since the log was last seen empty. SLOWLOG GET has returned `received` entries. Returns `None` if the
+    /// log may have dropped some.
     fn count_first_entries(&self, received: u64, next_id: u64) -> Option<u64> {
         let due = self.last_due?;
         let has_all_ids = next_id == due.log_length.max(received);
@@ -137,8 +138,8 @@ impl SlowLogTracker {
         (received < due.max_length.min(REQUESTED_ENTRIES)).then_some(received)
     }
 
-    /// Sets the number of slow commands, and whether the log may have new entries. A node whose log was never requested is taken to
-    /// refuse it if another node does.
+    /// Sets `slow_commands` and `is_slow_log_outdated` in `load`. If the log of this node was never requested, it counts as refused
+    /// when another node has refused its log.
     pub(super) fn update(
         &mut self,
         view: &ClusterView,

@@ -40,12 +40,12 @@ pub(super) struct Period<'a> {
     pub(super) now: &'a CommandReading,
     pub(super) last: &'a CommandReading,
     pub(super) span: Span,
-    /// Its time use when it last had no stalls.
+    /// The time use of the node when it last had no stalls.
     pub(super) calm: Option<&'a TimeUse>,
     pub(super) has_aof: bool,
     /// Seconds of the shortest stall.
     pub(super) shortest: f64,
-    /// Seconds of the shortest stall that is reported alone.
+    /// Seconds from which a single stall is reported (`node_response_seconds`).
     pub(super) shortest_alone: f64,
 }
 
@@ -56,7 +56,7 @@ struct BlockingWork {
     seconds: f64,
     /// The mean seconds of one call, fork or expired key; `None` if that is too short for a stall.
     piece: Option<f64>,
-    /// Decides between two kinds of work that contain each other.
+    /// Factor on `seconds` when the main cause is chosen. It decides between two kinds of work of which one contains the other.
     weight: f64,
 }
 
@@ -71,7 +71,7 @@ fn measure_piece(seconds: f64, count: f64, shortest: f64) -> Option<f64> {
     Some(seconds / count).filter(|piece| count > 0.0 && *piece >= shortest)
 }
 
-/// The time of a module's command can be that of its own threads, so it proves no stall.
+/// Whether a command belongs to a module. The time of such a command can be that of the module's own threads, so it proves no stall.
 pub(super) fn is_of_module(command: &str) -> bool {
     command.contains('.')
 }
@@ -97,7 +97,7 @@ impl Period<'_> {
         let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span);
         let Some(cpu) = busy.and_then(|busy| busy.cpu) else { return false };
 
-        // The usual work varies, so only half of it is certain.
+        // The usual CPU time varies, so only half of it counts as certain.
         let usual = self.calm.and_then(|time| time.busy.cpu).unwrap_or(0.0) / 2.0;
         let usual_cpu_seconds = usual * (self.span.seconds - seconds).max(0.0);
         let stalled_cpu_seconds = cpu * self.span.seconds - usual_cpu_seconds;
@@ -118,7 +118,7 @@ impl Period<'_> {
             let needed = waited * if waited < INEXACT_WAIT { MIN_WORK_SHARE } else { MIN_INEXACT_WORK_SHARE };
             let work = if left >= needed { main } else { None };
 
-            // Several shorter stalls do not prove that a long wait was one. They are counted below, and forks always are.
+            // Several short stalls do not prove that a long wait was one stall. Such stalls are counted below, and so are all forks.
             let has_pieces = work.and_then(|it| it.piece).is_some_and(|piece| piece < needed);
             if has_pieces && (!is_confirmed || work.is_some_and(|it| it.cause == StallCause::Fork)) {
                 continue;
@@ -144,7 +144,8 @@ impl Period<'_> {
         stalls
     }
 
-    /// A stall begins before the PING that meets it, so the time that the server has `measured` is more exact, where it fits.
+    /// Computes the seconds of the stall that a wait has met. A stall begins before the PING that meets it. So the time that the
+    /// server has `measured` is more exact than the wait, as far as it fits between the replies.
     fn measure_stall(&self, wait: &Wait, work: &BlockingWork, measured: f64) -> f64 {
         let waited = wait.seconds();
         // Without an earlier measurement, the time can be that of many fast calls.

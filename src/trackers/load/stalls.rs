@@ -19,7 +19,7 @@ use rce_cluster::model::time::MonotonicTime;
 const EVENT_INTERVAL: f64 = 60.0;
 /// Seconds in which repeated stalls add up.
 pub const STALL_WINDOW: f64 = 300.0;
-/// Number of stalls that are counted for a finding. So many of the shortest fill the window.
+/// The most stalls of one node that are counted for a finding. This many of the shortest stalls fill [`STALL_WINDOW`].
 pub(super) const MAX_COUNTED: usize = 1200;
 /// Number of long stalls that are stored of one node.
 const MAX_PER_NODE: usize = 8;
@@ -51,7 +51,8 @@ impl NodeLoad {
         self.new_stalls.push(stall.clone());
     }
 
-    /// A finding about repeated stalls can last for a further window after the last one.
+    /// Forgets the stalls that no finding needs. They are kept for at least two windows, because a finding about repeated stalls can
+    /// last for a further window after the last stall.
     pub(super) fn forget_old_stalls(&mut self, now: MonotonicTime, limits: &Limits) {
         let max_age = limits.stall_recent_seconds.max(2.0 * STALL_WINDOW);
         let old = self.stalls.partition_point(|stall| now.seconds_since(stall.before) > max_age);
@@ -69,7 +70,7 @@ pub(crate) struct RecentStalls {
     /// New events, until they are taken.
     #[serde(skip)]
     pub(crate) events: Vec<Event>,
-    /// The stalls of the events within [`EVENT_INTERVAL`].
+    /// The stalls that have caused an event within the last [`EVENT_INTERVAL`].
     #[serde(skip)]
     logged: Vec<Stall>,
 }
@@ -82,7 +83,7 @@ impl RecentStalls {
         self.logged.retain(|stall| age(stall) < EVENT_INTERVAL);
     }
 
-    /// Adds a stall if it is long. It replaces those of its node with the same cause, unless they were twice as long.
+    /// Adds a stall if it is long. It replaces the earlier stalls of its node with the same cause, unless those were twice as long.
     pub(super) fn add(&mut self, stall: Stall, limits: &Limits) {
         if stall.seconds < limits.node_response_seconds {
             return;
@@ -103,7 +104,7 @@ impl RecentStalls {
         self.all.push(stall);
     }
 
-    /// Adds and counts the recent stalls in the slow log of a node that are not known yet.
+    /// Adds and counts the recent stalls that the slow log of a node shows, and that are not known yet.
     pub(super) fn add_slow_log(
         &mut self,
         view: &ClusterView,
@@ -155,7 +156,7 @@ fn is_simultaneous(known: &Stall, logged: &Stall) -> bool {
         && known.after <= logged.before.plus(SLOW_LOG_PRECISION)
 }
 
-/// Whether a known stall is that in the slow log, or has replaced it.
+/// Whether the `known` stall is the same as the one in the slow log, or is a later one that has replaced it.
 fn stands_for(known: &Stall, logged: &Stall) -> bool {
     let is_same = is_simultaneous(known, logged) && known.cause != StallCause::Unknown;
     known.node == logged.node && (is_same || (known.before >= logged.before && known.cause == logged.cause))

@@ -1,6 +1,6 @@
-//! When a replica was in a full sync. A stall that begins in that time has the sync as its cause.
+//! Remembers when a replica was in a full sync. A stall that begins in that time has the sync as its cause.
 //!
-//! A stall that began earlier has not: a replica that was frozen for long needs a full sync afterwards.
+//! A stall that began earlier has another cause. For example, a replica that was frozen for long needs a full sync afterwards.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -13,7 +13,8 @@ use rce_cluster::model::time::MonotonicTime;
 /// Shows whether a replica receives a full sync, also while it is silent.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SyncDetector {
-    /// False for a replica that was never seen, and for one that uses `SYNC`: that never acknowledges anything.
+    /// Whether the replica can be expected to acknowledge offsets. It is false for a replica that was never seen, and for a replica
+    /// that uses `SYNC`, which never acknowledges anything.
     may_acknowledge: bool,
 }
 

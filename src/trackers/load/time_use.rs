@@ -10,7 +10,7 @@ use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
 use crate::counters::Span;
 
-/// Microseconds for each of these.
+/// This constant and the next ones are the rough costs of one piece of work, in microseconds.
 const PER_EVICTED_KEY: f64 = 2.5;
 const PER_CONNECTION: f64 = 50.0;
 const PER_READ_OR_WRITE: f64 = 8.0;
@@ -75,8 +75,8 @@ fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
         .collect()
 }
 
-/// The seconds of all commands. Those inside scripts are counted twice by the server. A command that has come with a read of its own
-/// is certainly outside of them.
+/// Adds up the seconds of all commands. The server counts commands inside scripts twice, so an estimate of their time is subtracted.
+/// A command that came with a network read of its own certainly ran outside of scripts.
 fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
     let mut scripts = 0.0;
     let mut script_calls = 0.0;

@@ -79,8 +79,8 @@ pub(crate) struct LoadTracker {
 }
 
 impl LoadTracker {
-    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. `requests` has not got
-    /// this view yet.
+    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. `requests` must still have the
+    /// state of the previous poll.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
@@ -171,7 +171,8 @@ impl LoadTracker {
 }
 
 impl ProcessLoad {
-    /// Forgets what another process has done. Loading data keeps a thread busy by design, so that time is forgotten, too.
+    /// Forgets the load after a restart of the node. It also does so while the node loads its data, which keeps a thread busy by
+    /// design.
     fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
         let is_restarted = snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted;
         if is_restarted || snapshot.is_loading() {
@@ -196,7 +197,8 @@ impl ProcessLoad {
         self.load.link_delays = Arc::clone(&self.link.recent);
     }
 
-    /// Takes the proven waits as stalls, where no counters can show their cause.
+    /// Turns the waits in which the server was blocked into stalls with an unknown cause. It is used where no counters can show the
+    /// cause.
     fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
         let mut stalls = Vec::new();
         for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
@@ -270,7 +272,7 @@ impl ProcessLoad {
         }
     }
 
-    /// Remembers the time use of the whole window if it has no stall, or else that of the last `span` if it has none.
+    /// Remembers a time use without a stall. That is the time use of the whole window, or else that of the last `span`.
     fn update_calm_use(
         &mut self,
         new_stalls: &[Stall],

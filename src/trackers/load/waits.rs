@@ -18,7 +18,8 @@ struct MissedQueries {
     last: MonotonicTime,
     /// Whether no node replied in one of these polls.
     was_blind: bool,
-    /// The queries that got no connection, less the others. The host of a blocked server still accepts connections.
+    /// The number of queries that got no connection, minus the number of those that got one. The host of a blocked server still
+    /// accepts connections.
     unconnected_lead: i64,
 }
 

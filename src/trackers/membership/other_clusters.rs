@@ -18,10 +18,11 @@ pub type IdsByCluster = BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>;
 /// The other clusters as they were when they last shared no node with this one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SeparateClusters {
-    /// Not stored: the file of each cluster would list the nodes of all others.
+    /// The node ids of each other cluster. They are not stored, because the file of each cluster would list the nodes of all others.
     #[serde(skip)]
     pub ids: Arc<IdsByCluster>,
-    /// The nodes of this cluster when it last shared none with any other. After a restart they show which nodes are foreign.
+    /// The nodes of this cluster when it last shared no node with another cluster. After a restart of the exporter, they show which
+    /// nodes are foreign.
     own_ids: BTreeSet<NodeId>,
     pub(crate) seen_at: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
 }

@@ -15,7 +15,7 @@ const WINDOW: Window = Window { seconds: 300.0, spacing: 14.7 };
 const WORK_SECONDS: f64 = 59.0;
 /// Shortest time over which the share of child processes is measured, in seconds.
 const MIN_CHILD_SECONDS: f64 = 119.0;
-/// Defragmentation counts as active if it has worked in one of so many latest intervals between readings.
+/// Defragmentation counts as active if it has worked in one of this many latest intervals between readings.
 const ACTIVE_STEPS: usize = 2;
 
 /// Active defragmentation of one node in the last minutes.

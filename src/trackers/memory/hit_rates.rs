@@ -80,7 +80,7 @@ impl HitRateTracker {
     }
 }
 
-/// `None` if the node has no earlier reply of the same process.
+/// Counts the reads and evictions since the previous reply; `None` if the node has no earlier reply of the same process.
 fn count_since_last_reply(node: Node<'_>, previous: &PreviousPoll) -> Option<Counts> {
     let count = |field| {
         let (growth, _) = previous.growth_since_reset(node.index, node.snapshot, |it| it.unsigned(field))?;

@@ -18,8 +18,9 @@ const MIN_KEYS: u64 = 100;
 /// Share of `maxmemory` up to which a reply gives an estimate. A cache that is fuller may just get larger values.
 const MAX_USED_SHARE: f64 = 0.5;
 
-/// Factors by which the number of keys with a TTL may change, apart from evictions. Beyond them the application writes other keys.
+/// Factor by which the number of keys with a TTL may rise. After a larger rise, the application is taken to write other keys.
 const MAX_RISE: f64 = 1.25;
+/// Factor to which that number may fall, apart from evictions.
 const MAX_FALL: f64 = 0.5;
 
 /// One reply of a node.

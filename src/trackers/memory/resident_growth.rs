@@ -16,7 +16,8 @@ const STEP_SHARE: f64 = 0.005;
 /// Seconds for which a step is kept.
 const MAX_STEP_AGE: f64 = 3600.0;
 
-/// Seconds without a step after which the memory stands still. Growth that has gone on for longer may pause for as long as it has lasted.
+/// Seconds without a step after which the memory counts as standing still. Growth that has gone on for longer than this may pause for
+/// as long as it has lasted.
 const MIN_PAUSE: f64 = 120.0;
 
 /// Factor by which the used memory grows on a node that is still filling. The overhead of its allocator then grows with it.
@@ -26,7 +27,7 @@ const FILLING: f64 = 1.05;
 #[derive(Clone, Copy, Debug)]
 pub struct ResidentGrowth {
     pub bytes: u64,
-    /// The time of its first step.
+    /// The time of the first step of the growth.
     pub since: MonotonicTime,
 }
 
@@ -113,7 +114,8 @@ impl GrowthSteps {
         }
     }
 
-    /// `None` if the memory stands still. A single step is a jump, and no growth.
+    /// Measures the growth up to this reading. Returns `None` if the memory stands still, or has made only a single step, which is a
+    /// jump.
     fn measure(&self, reading: MemoryReading, now: MonotonicTime) -> Option<ResidentGrowth> {
         let (since, before) = *self.steps.front()?;
         let (last_at, _) = *self.steps.back()?;

@@ -32,11 +32,13 @@ pub(super) enum SourceError {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SourceFailure {
     pub(super) error: SourceError,
-    /// The reading before them; `None` if the first reading has shown them, so that they can be as old as the process.
+    /// The time of the reading before the failed calls. It is `None` if the first reading has shown them, so that they can be as old
+    /// as the process.
     pub(super) after: Option<MonotonicTime>,
     /// Whether other calls in the same time have succeeded.
     pub(super) has_successes: bool,
-    /// The first poll with a node table of the source that is not older. It shows the slots that these calls were for.
+    /// The first poll with a node table of the source that is at least as new as the failure. That table shows the slots that the
+    /// calls were for.
     pub(super) at: Option<MonotonicTime>,
 }
 
@@ -94,7 +96,8 @@ impl Growth<'_> {
         self.span.count(self.now.errors.get(code).unwrap_or(0), self.before.errors.get(code).unwrap_or(0))
     }
 
-    /// A refusal outranks a lost connection, because the retry after a timeout is refused.
+    /// Finds how calls of `MIGRATE` have failed between the two readings. A refusal outranks a lost connection, because the retry
+    /// after a timeout is refused.
     fn find_source_error(&self, migrate: &CallGrowth) -> Option<SourceError> {
         let lost = self.count_errors("IOERR");
         let micros = migrate.count(CallField::Micros);
@@ -124,11 +127,13 @@ pub(super) struct NodeCalls {
     /// The reading before the last one, if `MIGRATE` has succeeded between the two.
     pub(super) succeeded_after: Option<MonotonicTime>,
     pub(super) refusal: Option<Refusal>,
-    /// The last readings with a command that a source sends, with a failed login, with a `SELECT` without a login, and with one
-    /// of a missing database. Other clients can cause them, too.
+    /// The last reading that showed a command which a source sends. Other clients can cause this sign and the next three, too.
     pub(super) reached_at: Option<MonotonicTime>,
+    /// The last reading that showed a failed login.
     pub(super) failed_login_at: Option<MonotonicTime>,
+    /// The last reading that showed a `SELECT` without a login.
     pub(super) missing_login_at: Option<MonotonicTime>,
+    /// The last reading that showed a `SELECT` of a missing database.
     pub(super) missing_database_at: Option<MonotonicTime>,
 }
 

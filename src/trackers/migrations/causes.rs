@@ -21,7 +21,7 @@ use rce_cluster::model::time::MonotonicTime;
 pub enum MigrateError {
     TimedOut,
     NotConnected,
-    /// One of these two.
+    /// `MIGRATE` has timed out or could not connect, and the counters do not show which.
     NoReply,
     KeyExists,
     TargetFull,
@@ -56,7 +56,7 @@ pub(super) fn find_cause(
 fn explain_missing_reply(failure: &SourceFailure, at: MonotonicTime, target: &NodeCalls) -> MigrateError {
     let is_reached =
         target.reached_at.is_some_and(|reached| failure.after.is_none_or(|after| reached > after));
-    // In the whole life of a process, earlier calls explain what the target has received.
+    // If the counts cover the whole life of the process, earlier successful calls explain what the target has received.
     let is_proof = failure.after.is_some() || !failure.has_successes;
     if is_reached && is_proof {
         MigrateError::TimedOut
@@ -85,7 +85,8 @@ fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bo
     }
 }
 
-/// The codes include the errors of applications. So a state that refuses all writes outranks a code that concerns one client.
+/// Finds why the target has refused keys, from its error codes. These include the errors of applications. So a state that refuses all
+/// writes outranks a code that concerns one client.
 fn explain_refused_keys(refusal: &Refusal, lacks_login: bool, is_importing: bool) -> MigrateError {
     let has = |code: &str| refusal.codes.contains(&code);
     let state = REPORTED_ELSEWHERE.into_iter().find(|code| has(code));

@@ -13,7 +13,7 @@ use rce_cluster::model::grouping::group_by;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Source and target.
+/// The source and the target of a migration.
 type Ends = (NodeId, NodeId);
 
 /// Seconds after a failure in which a busy target may still run the commands that it has received.
@@ -25,9 +25,9 @@ pub struct FailedMigrate {
     pub error: MigrateError,
     /// The poll that has shown the failure.
     pub at: MonotonicTime,
-    /// Whether it has happened shortly before that poll. Otherwise it can be from an earlier migration.
+    /// Whether the failure happened shortly before the poll at `at`. Otherwise it can be from an earlier migration.
     pub is_dated: bool,
-    /// Whether later counts of the target are about other calls.
+    /// Whether the cause is final, because later counts of the target are about other calls.
     is_settled: bool,
 }
 
@@ -81,7 +81,8 @@ impl MigrateTracker {
         CallsByMigration(calls)
     }
 
-    /// A failure since the slots were opened, if it is newer than the remembered one, or the target has shown more about it.
+    /// Finds a failure since the slots were opened. Returns it only if it is newer than the remembered failure, or if the target has
+    /// shown more about it.
     fn find_new_failure(
         &self,
         view: &ClusterView,

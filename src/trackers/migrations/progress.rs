@@ -88,7 +88,8 @@ impl MigrationProgress {
         self.received = migration.received_bytes.or(self.received);
     }
 
-    /// Adds the signs that keys have moved. The last progress is as old as the oldest of them. An unknown sign does not count.
+    /// Adds the three signs that keys have moved (see [`MoveSigns`]). Progress needs all of them, so the last progress is as old as
+    /// the oldest sign. A sign that cannot be read is not needed.
     fn follow_keys(&mut self, view: &ClusterView, open: &OpenMigration) {
         let now = view.polled_at;
         let has_fewer = has_decreased(self.keys, open.keys_remaining);
@@ -120,7 +121,8 @@ impl MigrationProgress {
         Some(sockets > 0)
     }
 
-    /// Whether its source or its target does not reply. That may be the only node that shows the migration.
+    /// Whether the source or the target of the migration does not reply. The silent node may be the only one that shows the
+    /// migration.
     fn has_silent_end(&self, view: &ClusterView) -> bool {
         let mut silent =
             view.members.iter().filter(|member| member.cluster_nodes().is_none() && !member.is_failed);
@@ -178,8 +180,8 @@ fn follow_counter(last: &mut Option<u64>, now: Option<u64>) -> Option<bool> {
     Some(measure_growth(now?, before)? > 0)
 }
 
-/// Whether `second` is less than `first`, both being known. New writes can hide that keys leave the source slowly; that
-/// shows only over several polls.
+/// Whether both numbers are known, and `second` is less than `first`. New writes can hide that keys leave the source slowly, so a
+/// decrease may show only over several polls.
 fn has_decreased(first: Option<u64>, second: Option<u64>) -> bool {
     matches!((first, second), (Some(first), Some(second)) if second < first)
 }

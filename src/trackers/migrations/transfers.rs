@@ -51,12 +51,12 @@ struct TransferSample {
 /// The slots that move between two nodes.
 #[derive(Clone, Debug)]
 struct RunningTransfer {
-    /// Whether an atomic migration was seen. Then all that moves shows in the received bytes.
+    /// Whether an atomic migration was seen. The bytes that the target has received then show all that moves.
     is_atomic: bool,
     moved_slots: u32,
     /// Keys of each open slot when it was first counted.
     first_counts: BTreeMap<u16, u64>,
-    /// Oldest first, at most [`RATE_WINDOW`].
+    /// The samples that cover the last [`RATE_WINDOW`], oldest first.
     samples: VecDeque<TransferSample>,
     /// Bytes that atomic migrations had transferred before the first sample; `None` if the exporter did not see their start
     /// and cannot estimate it.
@@ -160,7 +160,8 @@ fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(Nod
 
         let gained = target.slots.difference(&before.slots);
         for source in previous.primaries() {
-            // A source that was queried later than the target had given away more slots by then.
+            // The slots of the source are taken from the target's table. A source that was queried later than the target had already
+            // given away more slots.
             let owned = before.row_of(source.id).map_or(&source.slots, |row| &row.slots);
             let slots = owned.intersection(&gained);
             if !slots.is_empty() && source.id != target.id && before.primary != Some(source.id) {

@@ -5,10 +5,10 @@ use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Factor from which the memory has grown.
+/// Factor by which the memory must exceed its lowest size to count as one step of growth.
 const STEP: f64 = 1.05;
 
-/// Seconds without such a step after which it no longer grows.
+/// Seconds without a step after which the memory no longer counts as growing.
 const MAX_AGE: f64 = 86_400.0;
 
 /// What a node has in its memory. Sizes are in bytes.
@@ -24,7 +24,7 @@ pub struct Contents {
 }
 
 impl Contents {
-    /// `None` if the node does not report its memory or its keys.
+    /// Reads the contents of a node; `None` if it does not report its memory or its keys.
     pub fn from_node(node: Node<'_>) -> Option<Self> {
         let used = node.unsigned("used_memory")?;
         let (keys, expiring) = node.snapshot.count_keys()?;
@@ -43,7 +43,7 @@ impl Contents {
 pub(super) struct MemoryGrowth {
     /// The smallest contents since the last step.
     lowest: Option<Contents>,
-    /// The contents before that step, and its time.
+    /// The contents before the last step, and the time of that step.
     pub(super) before: Option<(Contents, MonotonicTime)>,
 }
 

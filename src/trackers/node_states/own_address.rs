@@ -7,7 +7,7 @@ use crate::counters::Process;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_view::Member;
 
-/// A confirmed own address.
+/// An address at which a node has replied while it called itself by that address.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OwnAddress {
     address: Address,

@@ -23,15 +23,15 @@ const RECENT_STALL: f64 = 60.0;
 #[serde(rename_all = "snake_case")]
 pub enum Work {
     ReceivingSync,
-    /// It loads its keys from its files.
+    /// The node loads its keys from its files.
     Loading,
     Script,
-    /// With the name of the command as people write it.
+    /// The node runs long commands. The text is the name of the command as people write it.
     LongCommands(String),
-    /// It takes writes, and none of its replicas acknowledges them.
+    /// The node takes writes, and none of its replicas acknowledges them.
     UnreplicatedWrites,
     Child(ChildProcess),
-    /// A voting primary that knew it has forgotten it.
+    /// A voting primary that knew the node has forgotten it.
     BeingRemoved,
 }
 
@@ -62,7 +62,7 @@ pub(crate) struct WorkFacts<'a> {
 pub(super) struct LastWork {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     at_last_reply: Option<(Work, MonotonicTime)>,
-    /// It stays when the node replies again.
+    /// The work at the last reply before the latest silence. It stays when the node replies again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) before_silence: Option<(Work, MonotonicTime)>,
     /// Whether all voting primaries have listed the node at some time. Until then it is still joining.

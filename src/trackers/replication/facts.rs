@@ -3,12 +3,12 @@
 /// The parts and the course of the lag of a replica whose link is up.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct LagDetails {
-    /// Bytes that the replica has not received, and bytes that it has received and not applied. Their sum is the lag. `None` if
-    /// the replica does not reply, or does not report `slave_read_repl_offset`.
+    /// Bytes that the replica has not received; `None` if it does not reply, or does not report `slave_read_repl_offset`.
     pub unreceived: Option<u64>,
+    /// Bytes that the replica has received and not applied. Their sum with `unreceived` is the lag.
     pub unapplied: Option<u64>,
-    /// Seconds for which a write has certainly been missing while the link was up. The age of a lag is an estimate, which is
-    /// too high by up to the time between two polls.
+    /// Seconds for which a write has certainly been missing while the link was up. In contrast, the age of a lag is an estimate,
+    /// which can be too high by the time between two polls.
     pub min_seconds: f64,
     /// Bytes from the offset of the replica to the next offset that a poll has read on the primary. That offset is the end of a
     /// write, so the first missing write is no larger than this.
@@ -17,15 +17,15 @@ pub struct LagDetails {
     pub has_stopped_applying: bool,
     /// Whether it has received nothing since the previous poll.
     pub has_stopped_receiving: bool,
-    /// Whether it has not caught up since its link was down.
+    /// Whether the replica has not caught up since its link was down.
     pub is_after_link_loss: bool,
-    /// `None` in the first poll.
+    /// The rates of the replication stream; `None` in the first poll.
     pub rates: Option<StreamRates>,
     /// Bytes per second that were written when the replica last kept up.
     pub written_before: Option<f64>,
-    /// Seconds of its fastest reply in the time of `rates`, and of the fastest reply of its primary.
+    /// Seconds of the fastest reply of the replica, and of its primary, in the time that `rates` covers.
     pub fastest_replies: Option<(f64, f64)>,
-    /// Whether it has waited more than 2 s for the disk of its AOF in that time.
+    /// Whether the replica has waited more than 2 s for the disk of its AOF, in the time that `rates` covers.
     pub has_delayed_fsyncs: bool,
 }
 
@@ -39,7 +39,7 @@ impl LagDetails {
 /// How a replica approaches the data of its primary, in a full sync or by working off its lag.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Pace {
-    /// The work goes on. The time that is left at the present rate is `None` until there is a rate.
+    /// The work goes on. `seconds_left` assumes the present rate, and is `None` until there is a rate.
     Advancing { seconds_left: Option<f64> },
     /// The counter of the work has stood still for so long.
     Stalled { seconds: f64 },

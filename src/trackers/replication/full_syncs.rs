@@ -19,7 +19,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::time::MonotonicTime;
 
-/// How long a full sync is kept, in seconds. In this time, restarts of a replica can explain only one.
+/// How long a full sync is kept, in seconds. Within this time, the restarts of a replica can explain only one full sync.
 const MAX_SYNC_AGE: f64 = 3600.0;
 
 /// Full syncs of the last hour, and the state of each replica.
@@ -41,8 +41,8 @@ struct SyncReading {
 }
 
 impl SyncReading {
-    /// The counters with which a new process began, and the time since the last reply before it. Its replicas may have synced before
-    /// its first poll.
+    /// Returns the time since the last reply before a restart, and the counters with which the new process began. They are needed
+    /// because replicas may have synced before the first poll of that process.
     fn before_start(restart: &Restart) -> (Span, Self) {
         let polled_at = restart.last_seen.at;
         let span = Span { seconds: restart.seen_at.seconds_since(polled_at), was_reset: true };
@@ -64,9 +64,10 @@ struct ReplicaState {
     #[serde(rename = "run_id", with = "as_run_id_text")]
     process: Process,
     primary: Option<NodeId>,
-    /// When it joined, was restarted or changed its primary; `None` once it has explained a full sync or was in sync.
+    /// When the replica joined, was restarted or changed its primary; `None` once that has explained a full sync, or the replica was
+    /// in sync.
     new_since: Option<MonotonicTime>,
-    /// Whether it is new only because it was restarted.
+    /// Whether the replica counts as new only because it was restarted.
     is_restarted: bool,
     /// When a restart last explained a full sync.
     restart_explained_at: Option<MonotonicTime>,
@@ -89,8 +90,8 @@ impl ReplicaState {
 }
 
 impl FullSyncTracker {
-    /// Adds the full syncs since the previous reply of each node, and returns those of the last hour. `restarts` are all
-    /// recent ones, with the `new` ones of this poll.
+    /// Adds the full syncs since the previous reply of each node, and returns those of the last hour. `new` has the restarts of this
+    /// poll, and `restarts` has all recent ones, `new` included.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,

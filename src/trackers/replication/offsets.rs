@@ -37,7 +37,7 @@ impl OffsetSeries {
         }
 
         if self.samples.len() == MAX_SAMPLES {
-            // The two samples around the offset of a replica keep its age known for longer.
+            // Keeps the two samples around the offset of a lagging replica, so that the age of its data stays known for longer.
             let is_needed = self
                 .replica_offset
                 .is_some_and(|it| (self.samples[0].offset..self.samples[1].offset).contains(&it));
@@ -73,8 +73,8 @@ impl OffsetSeries {
         (span >= MIN_RATE_WINDOW).then(|| (last.offset - first.offset) as f64 / span)
     }
 
-    /// When this was last the offset, or the time of the first sample if that was earlier. An offset can last for hours
-    /// without writes.
+    /// Finds the last time at which the node had this offset. An offset can last for hours without writes. For an offset before all
+    /// samples, it returns the time of the first sample.
     fn last_time_at(&self, offset: u64) -> Option<MonotonicTime> {
         let next =
             self.samples.iter().position(|sample| sample.offset > offset).unwrap_or(self.samples.len());
@@ -100,7 +100,8 @@ impl OffsetSeries {
         self.samples.front().is_some_and(|first| first.offset > offset)
     }
 
-    /// The two samples to interpolate between just before the sample with index `after`; the last two if there is none.
+    /// Returns the sample with the index `after` and the one before it, to interpolate between them. Beyond the end, it returns the
+    /// last two samples.
     fn segment(&self, after: usize) -> Option<(OffsetSample, OffsetSample)> {
         let end = after.min(self.samples.len().checked_sub(1)?);
         let start = end.checked_sub(1)?;

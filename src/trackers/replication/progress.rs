@@ -30,7 +30,7 @@ pub(super) struct ReplicaPosition {
 }
 
 impl ReplicaPosition {
-    /// `reply` is `None` if the replica does not reply.
+    /// Creates the position of one poll. `reply` is `None` if the replica does not reply.
     pub(super) fn new(
         applied: OffsetSample,
         lag: u64,

@@ -22,8 +22,9 @@ const KEYS_PER_REPORT: f64 = 1024.0;
 /// Bytes of memory that a child process writes per second on a very slow host.
 const SLOW_SAVE_RATE: f64 = 2e6;
 
-/// Seconds between two reports of a child process that are always allowed, and that are allowed for the largest keys.
+/// Seconds between two reports of a child process that are always allowed.
 const MIN_REPORT_PAUSE: f64 = 60.0;
+/// Seconds between two reports of a child process that are allowed for the largest keys.
 const MAX_REPORT_PAUSE: f64 = 600.0;
 
 /// The phases of a full sync, in their order.
@@ -46,7 +47,7 @@ pub struct SyncProgress {
 /// The work of a phase in one poll, in keys or in bytes.
 struct WorkReading {
     phase: SyncPhase,
-    /// `None` if the server does not report it.
+    /// The work that is done so far; `None` if the server does not report it.
     done: Option<u64>,
     total: Option<u64>,
     /// Seconds for which `done` may stand still.
@@ -58,7 +59,7 @@ struct WorkReading {
 #[derive(Clone, Debug)]
 struct RunningPhase {
     phase: SyncPhase,
-    /// The values of its counter, each with the first poll that showed it, oldest first.
+    /// The values of the phase's counter, each with the first poll that showed it, oldest first.
     values: VecDeque<(MonotonicTime, u64)>,
     /// Whether the polls have shown the phase begin, or its counter grow.
     has_advanced: bool,
@@ -158,7 +159,8 @@ impl RunningPhase {
     }
 }
 
-/// Whether a phase that this poll is the first to show can have any age: no poll came before, or the replica has missed that poll.
+/// Whether the exporter may have missed the start of a phase that this poll is the first to show. That is so in the first poll, and
+/// if the replica has missed the previous poll.
 fn may_have_missed_start(last: Option<&ClusterView>, replica: &Member) -> bool {
     let Some(last) = last else { return true };
     last.member(replica.id).is_some_and(|before| before.query_error().is_some())
@@ -190,7 +192,8 @@ fn read_save(primary: Node<'_>) -> WorkReading {
     let done = primary.unsigned("current_save_keys_processed");
     let total = primary.unsigned("current_save_keys_total").filter(|total| *total > 0);
 
-    // A child with 500 keys in 300 MB reports nothing until it ends, which may take 150 s. So does a child without a counter.
+    // A child process with 500 keys in 300 MB reports nothing until it ends, which may take 150 s. A child process without a counter
+    // never reports, either.
     let share_per_report = match (done, total) {
         (Some(_), Some(total)) => (KEYS_PER_REPORT / total as f64).min(1.0),
         _ => 1.0,

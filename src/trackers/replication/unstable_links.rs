@@ -20,7 +20,7 @@ const MAX_PAUSE_SECONDS: u64 = 30;
 pub struct UnstableLink {
     /// The bytes by which the replica is behind.
     pub lag: u64,
-    /// `None` if the primary has not counted repeated partial resyncs.
+    /// The repeated partial resyncs; `None` if the primary has counted none.
     pub resyncs: Option<PartialResyncs>,
 }
 
@@ -28,7 +28,7 @@ pub struct UnstableLink {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct PartialResyncs {
     pub count: u64,
-    /// The poll before the first one.
+    /// The poll before the first of these resyncs.
     pub after: MonotonicTime,
     last_seen_at: MonotonicTime,
 }

@@ -28,7 +28,7 @@ const HANDLED_PER_SCRIPT: f64 = 100.0;
 /// Share by which two counts may differ and still match.
 const TOLERANCE: f64 = 0.1;
 
-/// The codes that commands of each kind get, the most likely first.
+/// The error codes that commands of each kind get, in this constant and the next ones. The most likely code is first.
 const CODES_OF_LOGINS: [&str; 3] = ["NOPROTO", NOAUTH, "ERR"];
 const CODES_OF_FAILED_OVERHEAD: [&str; 6] = ["NOTBUSY", "UNKILLABLE", "INPROG", "IOERR", "BUSYKEY", "ERR"];
 const CODES_OF_REJECTED_OVERHEAD: [&str; 7] =
@@ -76,7 +76,7 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
     let all_errors = errors.0.values().sum();
     let all_redirects = errors.take_all(&REDIRECTS);
 
-    // Unlike other overhead, the copy of a key is redirected and refused like a request.
+    // A command that copies a key is redirected and refused like a request, unlike the other commands that are no requests.
     let rejected_copies = count_rejected_copies(growth);
     let redirected_copies = rejected_copies.min(all_redirects);
     errors.take(rejected_copies - redirected_copies, &CODES_OF_REJECTED_COPIES);
@@ -133,9 +133,9 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
 struct Attribution<'a> {
     growth: &'a Growth<'a>,
     commands: &'a [Calls<'a>],
-    /// Those of the commands that run a script or function.
+    /// The calls of the commands that run a script or function.
     scripts: Vec<&'a Calls<'a>>,
-    /// Those of the commands that had errors. They are usually few.
+    /// The calls of the commands that had errors. These commands are usually few.
     failing: Vec<&'a Calls<'a>>,
     usual: &'a BTreeMap<CommandName, f32>,
     all_errors: f64,
@@ -143,7 +143,7 @@ struct Attribution<'a> {
     wrong_logins: f64,
 }
 
-/// The errors that were taken out, as far as the counts by command still contain them.
+/// The errors that were taken out of the counts by code, and that the counts by command still contain.
 #[derive(Default)]
 struct Explained {
     /// `NOSCRIPT` errors that were followed by a load.
@@ -216,8 +216,8 @@ impl Attribution<'_> {
         }
     }
 
-    /// The successful calls that clients have sent. What another node sends does not fail, so the successes of a command count
-    /// whenever its failures do. During an import, clients are taken to write no more than before.
+    /// Counts the successful calls of a command that clients have sent, and not another node. Calls from another node do not fail, so
+    /// all successes count if the command has failed calls. During an import, clients are taken to write no more than before.
     fn count_successes(&self, calls: &Calls<'_>, failed: f64) -> f64 {
         let all = (calls.executed - calls.failed).max(0.0);
         if !calls.name.is_replicated() || calls.failed > 0.0 {
@@ -287,8 +287,8 @@ impl Attribution<'_> {
         failed + (rejected - self.redirects).max(0.0)
     }
 
-    /// Whether the errors of a command may have come from scripts. Not if they have replaced its successful calls, and are more
-    /// than one for each script.
+    /// Whether the errors of a command may have come from scripts. They cannot if the command has lost most of its successful calls,
+    /// and has more errors than there were scripts.
     fn may_be_in_scripts(&self, calls: &Calls<'_>) -> bool {
         let errors = calls.failed + calls.rejected;
         if self.scripts.is_empty() || errors == 0.0 || !calls.name.is_callable_in_scripts() {
@@ -298,8 +298,8 @@ impl Attribution<'_> {
         !has_broken || errors <= self.sum_scripts(|calls| calls.executed) * (1.0 + TOLERANCE)
     }
 
-    /// Takes out up to `candidates` errors that successful scripts may have handled, and returns their number. Those of the
-    /// `failed_scripts` stay.
+    /// Takes out up to `candidates` errors that successful scripts may have handled, and returns their number. One error stays for
+    /// each of the `failed_scripts`.
     fn take_handled_errors(&self, errors: &mut Errors, candidates: f64, failed_scripts: f64) -> f64 {
         let scripts = self.sum_scripts(|calls| (calls.executed - calls.failed).max(0.0));
         let all_commands: f64 = self.commands.iter().map(|calls| calls.executed + calls.rejected).sum();
@@ -313,7 +313,8 @@ impl Attribution<'_> {
         handled + if is_once_per_script { errors.take(most - handled, &[NOPERM]) } else { 0.0 }
     }
 
-    /// The errors of a command that remain, even if it got as many of the explained errors as it can have.
+    /// Counts the errors of a command that are certainly failed requests. It assumes that the command got as many of the `explained`
+    /// errors as possible.
     fn count_certain_failures(&self, calls: &Calls<'_>, explained: &Explained) -> f64 {
         let errors = calls.failed + (calls.rejected - self.redirects).max(0.0);
         if errors <= 0.0 {

@@ -13,13 +13,15 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds after the first reply in which errors may be older than the exporter's knowledge.
 const LEARNING_SECONDS: f64 = 10.0;
-/// Seconds between two levels, and their number.
+/// Seconds between two stored levels.
 const LEVEL_SECONDS: f64 = 30.0;
+/// Number of levels that are kept.
 const MAX_LEVELS: usize = 10;
-/// Seconds before the last measurement in which a level may already contain the beginning of a fault.
+/// Levels of this many seconds before the last measurement are doubtful: they may already contain the beginning of a fault.
 const DOUBTFUL_SECONDS: f64 = 45.0;
-/// Seconds for which one lowest usual rate stands, and their number: the oldest began an hour ago.
+/// Length of a period for which the lowest usual rate is stored, in seconds.
 const LOWEST_SECONDS: f64 = 600.0;
+/// Number of such periods that are kept. The oldest began an hour ago.
 const MAX_LOWEST: usize = 7;
 /// Seconds without an error with an old code after which it would be new again.
 const OLD_CODE_SECONDS: f64 = 86_400.0;
@@ -30,7 +32,7 @@ const WORKING_SHARE: f64 = 0.9;
 
 /// Number of commands about which facts are remembered.
 pub(super) const MAX_COMMANDS: usize = 200;
-/// Usual requests per second below which it means nothing that they fall.
+/// The fewest usual requests per second for which a fall means anything.
 pub(super) const MIN_USUAL_REQUESTS: f64 = 2.0;
 
 /// The load of a node. All but `clients` are per second.
@@ -49,7 +51,7 @@ pub(super) struct Level {
     /// The successful requests of all other owners of slots.
     #[serde(default)]
     pub(super) elsewhere: f64,
-    /// Only version 0.5.0 has measured them.
+    /// The lookups of the slots. Only version 0.5.0 has measured them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) slot_lookups: Option<f64>,
 }
@@ -69,7 +71,7 @@ impl Level {
     }
 }
 
-/// An error code that version 0.4.0 has found to be old.
+/// An error code whose errors version 0.4.0 has found to be older than its first poll.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct OldCode {
     per_second: f64,
@@ -81,7 +83,7 @@ struct OldCode {
 pub(super) struct Baseline {
     /// The start of the first measurement.
     began_at: Option<MonotonicTime>,
-    /// The last measurement that was learned from.
+    /// The time of the last measurement that was learned from.
     pub(super) learned_at: Option<MonotonicTime>,
     /// Oldest first.
     levels: VecDeque<(MonotonicTime, Level)>,
@@ -113,8 +115,8 @@ impl Baseline {
         is_learning
     }
 
-    /// The errors per second with old codes. A code is not old if both its rate and its share have doubled: either one changes
-    /// with the load.
+    /// Adds up the errors per second that have old codes. A code no longer counts as old if both its rate and its share have doubled.
+    /// Either one alone also changes with the load.
     pub(super) fn sum_old_codes(&self, rates: &RequestRates) -> f64 {
         let mut sum = 0.0;
         for (code, old) in &self.old_errors {
@@ -132,7 +134,7 @@ impl Baseline {
     pub(super) fn add_level(&mut self, rates: &RequestRates, level: Level, now: MonotonicTime) {
         self.learned_at = Some(now);
         if self.is_learning(now) {
-            // The first measurements begin at the same time, and the longest is the best.
+            // The first measurements all begin at the same time, so the newest one is the longest and replaces the others.
             self.levels.clear();
         }
 
@@ -167,7 +169,8 @@ impl Baseline {
         self.commands = commands.into_iter().collect();
     }
 
-    /// The usual load; `None` if none was measured. Logins come in bursts when applications start, so their lowest rate counts.
+    /// Returns the usual load; `None` if none was measured. For logins the lowest rate counts, because they come in bursts when
+    /// applications start.
     pub(super) fn usual(&self) -> Option<Level> {
         let levels = self.list_certain_levels()?;
         let median = |value: fn(&Level) -> f64| lower_median(levels.clone().map(value).collect());

@@ -7,11 +7,11 @@ use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts
 /// The calls of one command between two replies.
 pub(super) struct Calls<'a> {
     pub(super) name: &'a CommandName,
-    /// Those that ran, with or without an error.
+    /// The calls that ran, with or without an error.
     pub(super) executed: f64,
-    /// Those that ran and returned an error.
+    /// The calls that ran and returned an error.
     pub(super) failed: f64,
-    /// Those that the server refused or redirected before they ran.
+    /// The calls that the server refused or redirected before they ran.
     pub(super) rejected: f64,
     /// Whether any call has succeeded since the server started.
     pub(super) has_ever_succeeded: bool,

@@ -20,7 +20,8 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
-/// The load of the other shards must be known sooner than that, and in every poll.
+/// The window for estimates from INFO alone. The load of the other shards must be known in every poll, and sooner than after
+/// [`WINDOW`].
 const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
 /// Requests per second by which an estimate from INFO alone may be too low.
 const ESTIMATE_ERROR: f64 = 2.0;
@@ -28,14 +29,15 @@ const ESTIMATE_ERROR: f64 = 2.0;
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Counters {
-    /// Those with counts by command, if the node reports them.
+    /// The readings with counts by command, if the node reports such counts.
     readings: Readings<RequestReading>,
-    /// The successful requests up to the last of them.
+    /// The total of successful requests up to the last entry of `readings`.
     counted: f64,
-    /// The readings before a handover, and the successful requests per second then, until the next counts by command.
+    /// The readings before a handover, and the successful requests per second at that time. They are kept until the next counts by
+    /// command.
     before_handover: Option<(Readings<RequestReading>, f64)>,
     has_missed_poll: bool,
-    /// Those of every reply.
+    /// The counters of INFO alone, which every reply has.
     processed: Readings<Processed>,
     replied_at: MonotonicTime,
     poll_requests: PollRequests,
@@ -97,7 +99,8 @@ impl Counters {
         self.activity = None;
     }
 
-    /// The successful requests per second. The last counts by command may be older than a fall, which INFO shows at once.
+    /// Estimates the successful requests per second. It is the lower of the last counts by command and of what INFO shows, because
+    /// INFO shows a fall at once.
     pub(super) fn estimate_load(&self) -> f64 {
         let measured = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
         let Some(((span, first), last)) = self.processed.since_first().zip(self.processed.last()) else {
@@ -106,7 +109,8 @@ impl Counters {
         measured.min(divide(last.estimate_requests_since(*first, span), span.seconds))
     }
 
-    /// The last measured successful requests, or their estimate if that shows a fall since; `None` until they were measured.
+    /// Returns the last measured successful requests, or the estimate from INFO if that shows a fall since; `None` until they were
+    /// measured.
     pub(super) fn estimate_successes(&self) -> Option<Successes> {
         let measured = self.requests.recent.as_ref()?;
         let estimate = self.estimate_load();
@@ -175,7 +179,8 @@ impl Counters {
         self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate);
     }
 
-    /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.
+    /// Estimates the total of successful requests between two counts by command. It grows at the recent rate, or more slowly if the
+    /// node has processed less. A burst is left out, because it may be the key count of another exporter.
     fn estimate_total(&mut self, reading: &RequestReading, at: MonotonicTime) {
         let (Some((span, last)), Some(recent)) = (self.readings.since_last(at), &self.requests.recent) else {
             return;

@@ -36,7 +36,7 @@ pub(super) struct EarlyLockout {
 }
 
 impl EarlyLockout {
-    /// `None` if the server has hardly refused a login.
+    /// Reads the counters in the first reply of a server; `None` if the server has hardly refused a login.
     pub(super) fn from_first_reading(
         reading: &RequestReading,
         uptime: u64,

@@ -12,14 +12,15 @@ use rce_cluster::model::error_codes::NOAUTH;
 
 /// Errors in one measurement that cannot be chance, whatever their rate.
 const MIN_ERRORS: f64 = 5.0;
-/// The same for refused logins while the requests have collapsed: libraries wait for seconds between their attempts.
+/// Refused logins in one measurement that cannot be chance while the requests have collapsed. They are few, because libraries wait
+/// for seconds between their attempts.
 const MIN_LOGINS: f64 = 2.0;
 /// Share of the usual clients below which connections were closed.
 const FEWER_CLIENTS: f64 = 0.75;
 
 impl NodeRates<'_> {
-    /// The worst of the errors and the refused logins; `None` if neither is worth a finding. `is_lockout`: whether the refused
-    /// logins began when the requests collapsed.
+    /// Rates the errors and the refused logins, and returns the worse of the two; `None` if neither is worth a finding. `is_lockout`
+    /// is whether the refused logins began when the requests collapsed.
     pub(super) fn find_level(&self, is_lockout: bool) -> Option<(ErrorLevel, Failure)> {
         let early_logins = self.fall_before_start.map(|_| ErrorLevel::Notable);
         let logins = self.rate_logins(is_lockout).max(early_logins).map(|level| (level, Failure::Logins));
@@ -33,8 +34,8 @@ impl NodeRates<'_> {
         })
     }
 
-    /// Whether the requests of the node have collapsed. A client may log in on a node that it does not use otherwise, so without
-    /// requests of its own, those of the other shards decide.
+    /// Whether the requests of the node have collapsed. If the node usually has hardly any, the requests of the other shards decide,
+    /// because a client may log in on a node that it does not use otherwise.
     pub(super) fn have_requests_collapsed(&self) -> bool {
         match self.usual {
             Some(usual) if usual.successful < MIN_USUAL_REQUESTS => {
@@ -66,7 +67,7 @@ impl NodeRates<'_> {
             |it: &&CommandRates| self.baseline.commands.contains_key(&*it.name) || it.has_ever_succeeded;
         let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
 
-        // A share of all requests would be mostly old errors.
+        // If most errors are old, the broken command is named, because a share of all requests would be mostly old errors.
         let named = if new.sum < all / 2.0 { broken.clone() } else { None };
         let Some(failure) = named.or_else(|| self.find_notable_share(new.sum, &new.commands)).or(broken)
         else {
@@ -82,8 +83,8 @@ impl NodeRates<'_> {
         Some((if is_severe { ErrorLevel::Severe } else { ErrorLevel::Notable }, failure))
     }
 
-    /// Whether so many errors per second are a notable share of the requests, or of the scripts. The commands inside scripts
-    /// count as requests, and would hide that most scripts fail.
+    /// Finds whether `errors` per second are a notable share of all requests, or else of the scripts. Scripts are judged separately,
+    /// because the commands inside them count as requests, and would hide that most scripts fail.
     fn find_notable_share(&self, errors: f64, commands: &[CommandRates]) -> Option<Failure> {
         if self.is_frequent(errors) && self.rates.share(errors) >= self.limits.failed_requests_ratio {
             return Some(Failure::Requests);
@@ -102,8 +103,9 @@ impl NodeRates<'_> {
         Some(Failure::Command(failing.max_by(|a, b| a.failed.total_cmp(&b.failed))?.name.clone()))
     }
 
-    /// Refused logins alone may be those of a forgotten client. Applications are locked out only if something is missing that was
-    /// there before: their requests, their logins, their connections, or the requests that now come without a login.
+    /// Rates how much applications suffer from refused logins. Refused logins alone may be those of a forgotten client. Applications
+    /// are locked out only if something is missing that was there before: their requests, their logins, their connections, or the
+    /// requests that now come without a login.
     fn rate_logins(&self, is_lockout: bool) -> Option<ErrorLevel> {
         let rates = self.rates;
         let refused = self.rates.refused_logins();

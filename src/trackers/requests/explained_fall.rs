@@ -17,7 +17,8 @@ use super::rate_before_fault::has_changed;
 const REQUESTS_PER_ERROR: f64 = 2.0;
 /// Missing reads from the network that one failed script explains: those of the requests that would have followed it.
 const READS_PER_FAILED_SCRIPT: f64 = 3.0;
-/// The same if scripts fail on the other shards, too. Then no shard shows whether the load would have fallen without errors.
+/// Missing reads that one failed script explains if scripts fail on the other shards, too. No shard then shows whether the load would
+/// have fallen without errors.
 const READS_PER_SCRIPT_FAILING_EVERYWHERE: f64 = 10.0;
 /// Standard deviations by which chance may lower the calls of a command.
 const CHANCE_DEVIATIONS: f64 = 3.0;
@@ -28,7 +29,7 @@ impl NodeRates<'_> {
         if self.is_most(self.rates.refused_permanently()) {
             return true;
         }
-        // Errors that were as frequent next to the usual load cannot have lowered it.
+        // Errors that were just as frequent during the usual load cannot have lowered the load.
         self.is_most(self.level.errors - usual.errors)
             && (self.is_most(self.rates.failed_with_known_cause())
                 || self.are_errors_as_many_as_missing(usual)
@@ -53,7 +54,7 @@ impl NodeRates<'_> {
         now < before && has_changed(before, now, self.rates.seconds)
     }
 
-    /// Whether so many errors per second are at least half of the new ones.
+    /// Whether `errors` per second are at least half of the new errors.
     fn is_most(&self, errors: f64) -> bool {
         errors >= self.new_errors.sum / 2.0
     }
@@ -74,7 +75,7 @@ impl NodeRates<'_> {
         self.is_most(failed_scripts) && usual.reads - self.level.reads <= reads * failed_scripts
     }
 
-    /// Whether the other shards still have most of the requests that they had next to the usual load of this one.
+    /// Whether only this shard has lost its requests: the other shards still have more than half of their usual requests.
     fn is_alone(&self, usual: Level) -> bool {
         usual.elsewhere >= MIN_USUAL_REQUESTS && self.level.elsewhere > usual.elsewhere / 2.0
     }

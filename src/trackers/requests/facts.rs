@@ -33,7 +33,7 @@ pub struct RequestRates {
     pub(crate) missing_functions: f64,
     /// The requests by command; empty if the node does not report them.
     pub commands: Vec<CommandRates>,
-    /// Redirects of the commands that copy keys, at most.
+    /// The most redirects that can have gone to commands which copy keys.
     pub redirected_copies: f64,
     /// Logins that succeeded.
     pub(crate) logins: f64,
@@ -45,9 +45,9 @@ pub struct RequestRates {
     pub(crate) reads: f64,
     /// Calls of `CLUSTER SLOTS` and `CLUSTER SHARDS`. Monitoring tools send `CLUSTER NODES`, so that command is left out.
     pub(crate) slot_lookups: f64,
-    /// The commands of others than this exporter and the replicas, as far as INFO alone shows.
+    /// The processed commands, without those of this exporter and of the replicas, as far as INFO alone shows.
     pub(crate) processed: f64,
-    /// How many of the successful commands are whole requests at least. The others may be parts of scripts or transactions.
+    /// A lower limit of the whole requests among the successful commands. The other commands may be parts of scripts or transactions.
     pub(crate) whole_requests: f64,
     /// Transactions of which a command was refused.
     pub aborted_transactions: f64,
@@ -58,9 +58,9 @@ pub struct RequestRates {
 pub struct CommandRates {
     pub name: CommandName,
     pub(crate) successful: f64,
-    /// Those that have certainly failed with one of the [`RequestRates::own_errors`].
+    /// The calls that have certainly failed with one of the [`RequestRates::own_errors`].
     pub failed: f64,
-    /// Those that ran and returned an error, except for a missing script or function. Some may be no failed requests.
+    /// The calls that ran and returned an error, except for a missing script or function. Some may be no failed requests.
     pub(crate) failed_calls: f64,
     /// Whether any call has succeeded since the server started.
     pub(crate) has_ever_succeeded: bool,
@@ -155,7 +155,7 @@ pub(crate) fn is_own_error(code: &str) -> bool {
     code != NOAUTH && !REPORTED_ELSEWHERE.contains(&code)
 }
 
-/// A share; 0 of nothing.
+/// Computes a share. Returns 0 if `whole` is 0.
 pub fn divide(part: f64, whole: f64) -> f64 {
     if whole > 0.0 { part / whole } else { 0.0 }
 }
@@ -189,7 +189,7 @@ pub enum Failure {
 pub struct RequestErrors {
     pub level: ErrorLevel,
     pub failure: Failure,
-    /// The first poll that showed it; `None` if it may be older than the first reply of the node.
+    /// The first poll that showed the errors; `None` if they may be older than the first reply of the node.
     pub since: Option<MonotonicTime>,
     /// The fall of the requests in a lockout that began before the exporter started. The earlier rate is an estimate.
     pub fall_before_start: Option<RequestFall>,
@@ -216,16 +216,19 @@ pub struct TrafficStop {
 pub struct FailingRedirects {
     /// `MOVED` or `TRYAGAIN`.
     pub code: &'static str,
-    /// The last poll before them.
+    /// The last poll before the redirects began.
     pub since: MonotonicTime,
-    /// Per second since then.
+    /// Redirects per second since `since`.
     pub mean_rate: f64,
-    /// Per second since the previous reply, and the seconds since then.
+    /// Redirects per second since the previous reply.
     pub rate: f64,
+    /// Seconds since the previous reply.
     pub seconds: f64,
-    /// Their number before the previous reply, in the first poll that has them as failures; else 0.
+    /// The number of redirects before the previous reply. Only the first poll that counts the redirects as failures has it, and later
+    /// polls have 0.
     pub earlier: f64,
-    /// The number of further `MOVED` replies in these times. The requests on other nodes may be their repetitions, or other requests.
+    /// The number of further `MOVED` replies that may have failed. The requests on other nodes may be repetitions of them, or
+    /// unrelated requests.
     pub doubtful: f64,
 }
 
@@ -237,9 +240,9 @@ pub struct NodeRequests {
     /// The rates between the last two replies with counts by command, if the later one is from this poll. They do not list the
     /// commands.
     pub latest: Option<Arc<RequestRates>>,
-    /// Its usual successful requests per second, and when they were last measured.
+    /// The node's usual successful requests per second, and when they were last measured.
     pub usual: Option<(f64, MonotonicTime)>,
-    /// Its usual errors per second.
+    /// The node's usual errors per second.
     pub usual_errors: f64,
     /// The successful requests per second since its previous reply, and the seconds since then; `None` without a reply now.
     pub since_last_reply: Option<(f64, f64)>,
@@ -249,9 +252,10 @@ pub struct NodeRequests {
     pub redirects: Option<FailingRedirects>,
     /// The last poll before redirects that have not lasted long enough to be failures.
     pub doubtful_redirects_since: Option<MonotonicTime>,
-    /// Whether some clients wait for it or do not reach it, so that its requests do not show what applications want.
+    /// Whether some clients wait for the node or do not reach it, so that its requests do not show what applications want.
     pub is_impaired: bool,
-    /// Whether there is a sign that requests hang or do not arrive, so that missing ones count as failed. Slow replies are none.
+    /// Whether there is a sign that requests hang or do not arrive, so that missing requests count as failed. Slow replies are no
+    /// such sign.
     pub loses_requests: bool,
     /// Since when the recent rates have requests that it refused because of its state, by the code of the error.
     pub refusing_since: Vec<(&'static str, MonotonicTime)>,
@@ -290,7 +294,7 @@ impl NodeRequests {
         self.errors.as_ref().is_some_and(|errors| errors.level > ErrorLevel::Tolerated)
     }
 
-    /// Whether they suffer because their logins fail.
+    /// Whether applications suffer because their logins fail.
     pub fn is_locked_out(&self) -> bool {
         self.has_notable_errors()
             && self.errors.as_ref().is_some_and(|errors| errors.failure == Failure::Logins)

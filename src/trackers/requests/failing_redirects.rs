@@ -17,7 +17,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds for which the replies must go on, and for which a migration must have made no progress.
 const MIN_SECONDS: f64 = 60.0;
-/// Seconds without them after which they have ended.
+/// Seconds without a redirect after which a streak of redirects has ended.
 const MAX_PAUSE: f64 = 12.0;
 /// Share of the `MOVED` replies that must be left over. The counters of two nodes are not read at the same moment.
 const MIN_EXCESS_SHARE: f64 = 0.1;
@@ -26,19 +26,19 @@ const MIN_EXCESS_SHARE: f64 = 0.1;
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct RedirectRates {
     pub(super) seconds: f64,
-    /// The commands that it ran, or refused with an error that is no redirect.
+    /// The commands that the node ran, or refused with an error that is no redirect.
     pub(super) handled: f64,
     pub(super) moved: f64,
     pub(super) try_again: f64,
 }
 
-/// Replies that have gone on without a longer pause.
+/// Redirects of one kind that have gone on without a longer pause.
 #[derive(Clone, Copy, Debug)]
 struct Streak {
     since: MonotonicTime,
     until: MonotonicTime,
     count: f64,
-    /// The further replies that were not reported yet. Clients may have followed them.
+    /// The redirects beyond `count` that were not reported yet. Clients may have followed them.
     doubtful: f64,
     is_reported: bool,
 }
@@ -61,8 +61,10 @@ impl RedirectTracker {
         self.moved.filter(|streak| !streak.is_reported).map(|streak| streak.since)
     }
 
-    /// Adds the activity of the node since its previous reply, and that of the last seconds. `elsewhere` are the commands that the
-    /// other nodes have handled in these two times; `None` if that is not known. A failure needs `min_rate` replies per second.
+    /// Adds a poll, and returns the redirects that count as failed requests. A failure needs `min_rate` redirects per second.
+    ///
+    /// `step` is the activity of the node since its previous reply, and `recent` is that of the last seconds. `elsewhere` has the
+    /// commands that the other nodes have handled in the same two times; `None` if they are not known.
     pub(super) fn update(
         &mut self,
         [step, recent]: [RedirectRates; 2],
@@ -93,7 +95,7 @@ impl RedirectTracker {
     }
 }
 
-/// Adds a poll in which there were so many replies per second.
+/// Adds a poll with `rate` redirects per second to a streak. It begins a streak, or ends one after a pause.
 fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTime) {
     if rate <= 0.0 {
         streak.take_if(|streak| now.seconds_since(streak.until) >= MAX_PAUSE);
@@ -108,7 +110,8 @@ fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTi
 }
 
 impl Streak {
-    /// `rate` is that of the last poll, which has taken so many seconds. The first report has all earlier replies, too.
+    /// Returns the streak as failed requests, if it has lasted for long enough. `rate` and `seconds` are those of the last poll. The
+    /// first report includes all earlier redirects.
     fn report(
         &mut self,
         code: &'static str,

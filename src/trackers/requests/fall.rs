@@ -123,7 +123,7 @@ impl FallWatch {
             && self.rise.is_some_and(|rise| rise.fallen_to.is_none() && rise.is_compared(now))
     }
 
-    /// `None` unless the requests fell as the sign rose, and are still low.
+    /// Returns the fall of the requests; `None` unless they fell as the sign rose, and are still low.
     pub(crate) fn find_fall(&self) -> Option<RequestFall> {
         let rise = self.rise?;
         Some(RequestFall { before: rise.before, now: rise.fallen_to? })

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::node_rates::NodeRates;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds by which the last measurement with requests may precede the first one with refused logins, and follow it. Each covers
-/// the last 15 to 45 seconds.
+/// Seconds by which the requests may collapse before the logins are refused. Each measurement covers the last 15 to 45 seconds.
 const MAX_EARLIER: f64 = 30.0;
+/// Seconds by which the requests may collapse after the logins were first refused.
 const MAX_LATER: f64 = 45.0;
 
 /// When the requests of a node collapsed, and when its refused logins rose.
@@ -28,7 +28,7 @@ impl LockoutOnset {
         self.refused_since.is_some_and(|since| now.seconds_since(since) <= MAX_LATER)
     }
 
-    /// Adds a measurement, and returns whether both have happened at the same time.
+    /// Adds a measurement, and returns whether the requests have collapsed at the same time as the refused logins rose.
     pub(super) fn update(&mut self, node: &NodeRates<'_>, now: MonotonicTime) -> bool {
         let have_refusals_risen = node.have_refused_logins_risen();
         let refused = node.rates.refused_logins();

@@ -11,10 +11,10 @@ pub(super) struct OutsideFacts {
     pub(super) refused_logins: f64,
     /// The successful requests per second of all other owners of slots.
     pub(super) elsewhere: f64,
-    /// Their failed scripts per second.
+    /// The failed scripts per second of all other owners of slots.
     pub(super) failed_scripts_elsewhere: f64,
     pub(super) has_paused_writes: bool,
-    /// Whether its load must not become the usual one.
+    /// Whether the present load of the node must not be learned as its usual load.
     pub(super) is_abnormal: bool,
 }
 

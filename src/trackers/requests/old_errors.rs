@@ -33,7 +33,7 @@ const MAX_ABSENT_SECONDS: f64 = 8.0 * 86_400.0;
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct OldShare {
     share: f64,
-    /// When the command last failed at least half as often.
+    /// When the command last failed with at least half of its old share.
     seen_at: MonotonicTime,
 }
 
@@ -126,8 +126,8 @@ impl OldErrors {
         }
     }
 
-    /// Records which old errors still occur, and returns the errors that are not old. Those of a command that was seen `working` on
-    /// this node, and now always fails, are never old.
+    /// Records which old errors still occur, and returns the errors that are not old. If a command was seen `working` on this node
+    /// and now always fails, its errors are never old.
     pub(super) fn find_new_errors(
         &mut self,
         rates: &RequestRates,
@@ -154,7 +154,8 @@ impl OldErrors {
             }
         }
 
-        // Each of the three may be too low: old calls may be no failed requests, and some errors belong to no certain command.
+        // The highest of three estimates counts, because each may be too low. Old failed calls may be no failed requests, and some
+        // errors belong to no certain command.
         let certain = commands.iter().map(|command| command.failed).sum();
         let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
         NewErrors { sum, commands }

@@ -4,8 +4,8 @@
 use super::facts::RequestRates;
 use super::rate_before_fault::Step;
 
-/// Commands per second by which an estimate may exceed twice the known rate. After a larger one, the next poll reads the counts by
-/// command, so it is left out until then: it may be the key count of another exporter.
+/// Commands per second by which an estimate may exceed twice the known rate. A higher estimate may be the key count of another
+/// exporter. It is left out, and the next poll reads the counts by command.
 const MAX_JUMP: f64 = 20.0;
 
 /// Commands per second below which an estimate for an idle node is only a matter of timing.
@@ -18,7 +18,7 @@ pub(super) struct PollRequests {
     known: Option<f64>,
     /// The other commands, in the last two measurements.
     others: [f64; 2],
-    /// The own commands that the previous poll has subtracted too early, as a negative number.
+    /// The exporter's own commands that the previous poll has subtracted before the node ran them, as a negative number.
     early: f64,
 }
 
@@ -28,7 +28,8 @@ impl PollRequests {
         self.others[0].min(self.others[1]).max(0.0)
     }
 
-    /// The step of a poll in which so many commands were `processed`. `latest` are the rates if this poll has measured them.
+    /// Estimates the successful commands of applications in a poll in which the node has `processed` so many commands in all.
+    /// `latest` has the exact rates if this poll has measured them.
     pub(super) fn estimate(
         &mut self,
         processed: f64,

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds of each half.
+/// Length of each half of the measured time, in seconds.
 const HALF_SECONDS: f64 = 15.0;
-/// Seconds from which there is a rate, and for which polls are joined into one step.
+/// The fewest seconds that give a rate. Polls are joined into one step until the step is that long.
 const MIN_SECONDS: f64 = 3.0;
-/// Seconds by which a gradual fault can precede its first sign, and for which clients still return after any fault.
+/// Seconds by which a gradual fault can precede its first sign. Clients are also taken to need so long to return after any fault.
 const DOUBTFUL_SECONDS: f64 = 10.0;
 /// Share by which a steady rate may go on to change.
 const MARGIN: f64 = 0.05;
@@ -68,7 +68,7 @@ pub(super) struct RecentRequests {
     measured_at: Option<MonotonicTime>,
     /// The last poll with a fault.
     fault_at: Option<MonotonicTime>,
-    /// The seconds that were added since then.
+    /// The seconds of the steps that were added since the last fault.
     #[serde(skip)]
     new_seconds: f64,
 }
@@ -84,7 +84,7 @@ impl RecentRequests {
         self.fault_at = Some(now);
     }
 
-    /// Adds a poll without one.
+    /// Adds a poll without a sign of a fault.
     pub(super) fn add_step(&mut self, step: Step, request_share: f64, now: MonotonicTime) {
         let seconds = f64::from(step.seconds);
         // The step has begun a poll earlier, and polls start slightly early or late.
@@ -110,7 +110,7 @@ impl RecentRequests {
         self.measured_at = Some(now);
     }
 
-    /// `None` until some seconds were measured.
+    /// Computes the rate before a fault from the recent steps; `None` until some seconds were measured.
     pub(super) fn measure(&self) -> Option<RateBeforeFault> {
         let mut steps = self.steps.iter().rev().copied();
         let (recent, seconds) =
@@ -144,7 +144,7 @@ impl RecentRequests {
     }
 }
 
-/// Takes steps until they last so long. Returns their rate and their seconds; `None` without steps.
+/// Takes steps until they cover `wanted` seconds. Returns their rate and their seconds; `None` without steps.
 fn join_steps(steps: &mut impl Iterator<Item = Step>, wanted: f64) -> Option<(f64, f64)> {
     let mut commands = 0.0;
     let mut seconds = 0.0;

@@ -16,14 +16,15 @@ use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 use rce_cluster::model::watched_keys::OwnReads;
 
-/// Stands for the codes that the configuration ignores.
+/// The code under which errors are counted whose own codes the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";
 
 /// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
 const GREETINGS_PER_CONNECTION: f64 = 5.0;
 /// Commands per second that the server lacks, and that monitoring tools may send over open connections.
 const UNKNOWN_COMMANDS_OF_TOOLS: f64 = 2.0;
-/// The same for each INFO. The calls of INFO show that there are many monitoring tools.
+/// Commands that the server lacks, and that monitoring tools may send for each INFO. Many calls of INFO show that there are many
+/// monitoring tools.
 const UNKNOWN_COMMANDS_PER_INFO: f64 = 2.0;
 
 /// The least number of `REPLCONF` that a replica sends with each login.
@@ -38,7 +39,7 @@ pub(super) struct Processed {
     pub(super) is_primary: bool,
     commands: u64,
     exporter_commands: u64,
-    /// Those of them that were PINGs between polls.
+    /// The part of `exporter_commands` that were PINGs between polls.
     exporter_pings: u64,
     replicas: usize,
     lookups: u64,
@@ -52,7 +53,7 @@ pub(super) struct Processed {
 #[derive(Clone, Debug)]
 pub(super) struct RequestReading {
     pub(super) processed: Processed,
-    /// `None` if the node does not report its commands, or not how many of them failed.
+    /// The counts by command; `None` if the node does not report its commands, or not how many of them failed.
     commands: Option<Arc<CommandCounts>>,
     errors: ErrorCounts,
     exporter_failed_logins: u64,
@@ -123,7 +124,7 @@ impl Processed {
         self.balance_requests_since(earlier, span).max(0.0)
     }
 
-    /// The same, but negative if the exporter has counted own commands that the node has not run yet.
+    /// Like `estimate_requests_since`, but negative if the exporter has counted own commands that the node has not run yet.
     pub(super) fn balance_requests_since(self, earlier: Self, span: Span) -> f64 {
         if !self.is_primary {
             return span.count(self.lookups, earlier.lookups) as f64;
@@ -158,7 +159,7 @@ impl Processed {
 }
 
 impl RequestReading {
-    /// `None` if the node has not replied. `libraries` is the most function libraries that a primary has.
+    /// Reads the counters of a member; `None` if it has not replied. `libraries` is the most function libraries that a primary has.
     pub(super) fn from_member(member: &Member, libraries: u64) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
@@ -197,7 +198,8 @@ impl RequestReading {
         self.commands.is_some()
     }
 
-    /// Whether it counts the same things as an earlier reply. A replica also counts the writes of its primary.
+    /// Whether this reading counts the same things as an earlier one. The role matters, because a replica also counts the writes of
+    /// its primary.
     pub(super) fn is_comparable(&self, earlier: &Self) -> bool {
         self.processed.is_primary == earlier.processed.is_primary
             && self.has_commands() == earlier.has_commands()

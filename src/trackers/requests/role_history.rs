@@ -20,7 +20,7 @@ use rce_cluster::model::time::MonotonicTime;
 const RETURNED: f64 = 0.3;
 /// Seconds after which a stop is the new normal.
 const MAX_STOP_SECONDS: f64 = 3600.0;
-/// Share of the successful requests that is left when errors have cost too many of them to be old.
+/// Old errors count as new again if at most this share of the successful requests is left after they rose.
 const LEFT_NEXT_TO_ERRORS: f64 = 0.8;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -145,8 +145,8 @@ impl RoleHistory {
         }
 
         let before = self.baseline.find_lowest()?;
-        // In the first hour, all that the exporter has seen may have been a job. So the remaining requests must be almost none, and
-        // far fewer than those of the other shards, unless these have fallen, too.
+        // In the first hour, all load that the exporter has seen may have been a job. So a stop then needs more proof: almost no
+        // requests remain, and far fewer than on the other shards, unless their requests have fallen, too.
         let is_like_others = level.elsewhere > self.baseline.usual()?.elsewhere / 2.0
             && level.successful >= COLLAPSED * level.elsewhere;
         let may_be_usual =

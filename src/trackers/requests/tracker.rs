@@ -26,15 +26,17 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which the fault of one shard keeps the rates of the others from before it. Their clients may wait for that shard.
+/// Seconds for which the other shards keep their rates from before the fault of one shard. Their clients may be waiting for that
+/// shard.
 const MAX_WAITING_SECONDS: f64 = 600.0;
 
 /// What other trackers show about the members.
 pub(crate) struct Conditions<'a> {
     /// By index of the member.
     pub(crate) signs: &'a [ServiceSigns],
-    /// The owners whose requests hang or do not arrive, and the nodes that reply slowly.
+    /// The owners whose requests hang or do not arrive.
     pub(crate) losing: BTreeSet<NodeId>,
+    /// The nodes that reply slowly.
     pub(crate) slow: BTreeSet<NodeId>,
     pub(crate) pauses: &'a WritePauses,
     /// The sources and targets of migrations that make no progress.

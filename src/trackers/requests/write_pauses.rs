@@ -32,7 +32,7 @@ const LIST_INTERVAL: Duration = Duration::from_secs(30);
 /// Time until a refused list is tried again. The server logs every refusal.
 const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
-/// Lists in a row without a pause after which all blocked clients count as workers, also those that the lists do not show.
+/// After this many lists in a row without a pause, all blocked clients count as workers, even those that the lists do not show.
 const MAX_LISTS_IN_A_ROW: u32 = 3;
 
 /// How long a pause goes on without a paused client, if nothing is written: clients time out, and wait before they try again.
@@ -48,14 +48,14 @@ struct PauseReading {
     /// Clients that are blocked without a timeout.
     blocked: u64,
     changes: u64,
-    /// Handovers that its replicas have requested.
+    /// The handovers that the replicas of the owner have requested.
     handovers: u64,
     is_migrating: bool,
     pause_calls: u64,
 }
 
 impl PauseReading {
-    /// `None` if the server reports its pauses, lacks a field, or is shutting down.
+    /// Reads the counters of an owner. Returns `None` if the server reports its pauses itself, lacks a field, or is shutting down.
     fn from_member(owner: &Member, at: MonotonicTime) -> Option<Self> {
         let snapshot = owner.snapshot_with_info()?;
         let cluster = owner.cluster_info()?;
@@ -77,8 +77,9 @@ impl PauseReading {
 
 #[derive(Clone, Copy, Debug)]
 struct Pause {
-    /// The polls after which the first and the last list showed it.
+    /// The poll after which a list first showed the pause.
     since: MonotonicTime,
+    /// The poll after which a list last showed the pause.
     seen_at: MonotonicTime,
     clients: BlockedClients,
 }
@@ -86,12 +87,12 @@ struct Pause {
 #[derive(Clone, Debug, Default)]
 struct OwnerState {
     readings: Readings<PauseReading>,
-    /// The list that was read since then.
+    /// The list of blocked clients that was read since the last poll.
     new_list: Option<Result<BlockedClients, ListFailure>>,
-    /// The poll of the last list without a pause, with the blocked clients that it explained.
+    /// The poll before the last list that showed no pause. Its `blocked` has only the clients that this list explained.
     healthy_list: Option<PauseReading>,
     lists_in_a_row: u32,
-    /// The most blocked clients that such a list explained lately, and when.
+    /// The most blocked clients that a list without a pause has explained lately, and when.
     usual: Option<(u64, MonotonicTime)>,
     /// Blocked clients in the last poll that showed new writes.
     blocked_while_writing: u64,
@@ -140,7 +141,7 @@ impl PauseTracker {
 }
 
 impl OwnerState {
-    /// `step` has the previous reading.
+    /// Adds the reading of one owner, and writes the results into `pauses`. `step` has the previous reading, and the span since then.
     fn update(
         &mut self,
         id: NodeId,
@@ -219,7 +220,7 @@ impl OwnerState {
         let was_listed = pause.seen_at == before.at;
         let has_more_clients = now.blocked > pause.clients.waiting;
         let goes_on = if now.changes > before.changes {
-            // It is the next of several pauses.
+            // Writes were made since the last poll. So the pause goes on only if the clients show that a further pause has begun.
             was_listed && has_more_clients && now.blocked > self.count_usual()
         } else if self.failure.is_some() && has_more_clients {
             // The clients that pile up can make the list too long, or leave no connection for it.

@@ -28,12 +28,14 @@ use rce_cluster::model::time::MonotonicTime;
 /// The readings in which the growth of the memory shows.
 const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };
 
-/// Growth in that time that is a sign: in bytes, and as a share of the memory.
+/// Bytes by which the memory must grow within [`MEMORY_WINDOW`] to be a sign.
 const MIN_GROWTH: u64 = 10_000_000;
+/// Share of the memory that must be new, too.
 const MIN_GROWTH_SHARE: f64 = 0.1;
 
-/// A server does not show the limit of its container. That is hardly below this share of `maxmemory`, or else below so many bytes.
+/// The lowest likely memory limit of a container, as a share of `maxmemory`. A server does not show the real limit.
 const MIN_LIMIT_SHARE: f64 = 0.2;
+/// The lowest likely limit for a server without `maxmemory`, in bytes.
 const MIN_LIMIT: f64 = 50e6;
 
 /// Share of the memory of its host from which a process is likely to be killed.
@@ -46,7 +48,7 @@ const MAX_OVERLAP: f64 = 60.0;
 /// How a process has failed to reply since its last reply.
 #[derive(Clone, Copy, Debug, Default)]
 struct Silence {
-    /// Polls in which it accepted the connection.
+    /// Number of polls in which the process accepted the connection and did not reply.
     blocked_polls: u32,
     is_host_silent: bool,
     /// Whether its host has refused a connection. Later errors are those of the next process.
@@ -60,10 +62,10 @@ pub(super) struct WatchedProcess {
     label: Arc<str>,
     version: Option<Box<str>>,
     last_seen: LastSeen,
-    /// Whether its end is still to be reported if a server with another id replies at its address. It is not if it has never shown
-    /// its own id, because it may be that server.
+    /// Whether the end of the process is still to be reported if a server with another id replies at its address. It is false if the
+    /// process has never shown its own id, because it may be that server.
     can_be_replaced: bool,
-    /// The sign in its last reply.
+    /// The sign of a cause in the last reply of the process.
     sign: Option<RestartSign>,
     /// Whether a poll has followed that of its last reply.
     was_polled_since: bool,
@@ -74,7 +76,7 @@ pub(super) struct WatchedProcess {
 }
 
 impl WatchedProcess {
-    /// Creates it from its first reply.
+    /// Starts to watch a process at its first reply.
     pub(super) fn new(view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) -> Self {
         let mut new = Self {
             process: Process::from_snapshot(snapshot),
@@ -158,7 +160,8 @@ impl WatchedProcess {
         }
     }
 
-    /// The restart that the reply of another process with the same id shows; `None` if that process is no new one.
+    /// Describes the restart when another process with the same node id replies. Returns `None` if that process is too old to be the
+    /// result of a restart.
     pub(super) fn find_restart(
         &self,
         view: &ClusterView,
@@ -180,7 +183,8 @@ impl WatchedProcess {
         Some(Restart { label: Arc::clone(&member.label), sign, ..self.end(view, member) })
     }
 
-    /// The restart that a server with another id at its address shows; `None` if it is already reported.
+    /// Describes the restart when a server with another node id replies at the address of this process. Returns `None` if that is
+    /// already reported.
     pub(super) fn replace(&mut self, view: &ClusterView, member: &Member, new_id: NodeId) -> Option<Restart> {
         std::mem::take(&mut self.can_be_replaced)
             .then(|| Restart { new_id: Some(new_id), ..self.end(view, member) })
@@ -193,8 +197,8 @@ impl WatchedProcess {
         Restart { node, label, new_id: None, seen_at: view.polled_at, last_seen, sign: self.find_sign() }
     }
 
-    /// Chooses between its last reply and its silence. A single missing reply counts least: the kernel needs seconds to end a
-    /// large process, and whether a poll falls into them is chance.
+    /// Chooses the sign of the cause, from the last reply of the process or from its silence. A single missing reply counts least,
+    /// because the kernel needs seconds to end a large process, and a poll can fall into them by chance.
     fn find_sign(&self) -> Option<RestartSign> {
         match (self.sign, self.silence.blocked_polls) {
             _ if self.silence.is_host_silent => Some(RestartSign::HostSilent),

@@ -15,10 +15,10 @@ use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 
 /// Errors that follow from every failover or migration.
 const LEFT_OUT_CODES: [&str; 3] = ["ASK", "CLUSTERDOWN", "MOVED"];
-/// Share of its floor below which a value counts as 0. That saves the memory for most commands.
+/// Share of the floor of its scale below which a value counts as 0. That saves the memory for most commands.
 const NEGLIGIBLE: f32 = 0.01;
 
-/// One value.
+/// The value of one compared number between two replies.
 pub(super) struct Sample {
     pub(super) signal: Signal,
     pub(super) value: f32,
@@ -31,13 +31,14 @@ pub(super) struct Sample {
 pub(super) struct SignalReading {
     fields: [u64; FIELDS.len()],
     errors: ErrorCounts,
-    /// The exporter's refused logins and denied commands so far, and its failed commands in this poll.
+    /// The exporter's refused logins and denied commands so far.
     own_refusals: u64,
+    /// The exporter's failed commands in this poll.
     own_failures: u64,
 }
 
 impl SignalReading {
-    /// `None` unless the node has replied to INFO and CLUSTER INFO.
+    /// Reads the fields and errors of a node; `None` unless it has replied to INFO and CLUSTER INFO.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = &**snapshot.info.as_ref().ok()?;
         let cluster = &snapshot.cluster_info.as_ref().ok()?.lines;

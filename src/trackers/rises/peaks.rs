@@ -8,11 +8,12 @@ use rce_cluster::model::time::MonotonicTime;
 /// Number of periods that are kept, the current one included.
 const PERIODS: usize = 11;
 const PERIOD_SECONDS: f64 = 60.0;
-/// The first period has about three polls, so that an exporter has something to compare with soon after its start.
+/// Length of the first period, in seconds. It has about three polls, so that an exporter has something to compare with soon after its
+/// start.
 const FIRST_PERIOD_SECONDS: f64 = 9.0;
 /// Seconds since the end of the periods that count as earlier. A finding can open minutes after its cause.
 const MIN_AGE: f64 = 300.0;
-/// The same as a share of a short history.
+/// Share of the history that replaces [`MIN_AGE`] while the history is short.
 const MIN_AGE_RATIO: f64 = 2.0 / 3.0;
 /// Most numbers that are kept. A server has about 400 commands.
 const MAX_SERIES: usize = 1000;
@@ -30,7 +31,7 @@ pub(super) struct Peaks {
     series: Vec<PeakSeries>,
     /// The start of each period, newest first.
     starts: VecDeque<MonotonicTime>,
-    /// The newest of the periods that count as earlier; `None` during the first one.
+    /// The index of the newest period that counts as earlier; `None` during the first period.
     earlier: Option<usize>,
     /// Where the next search begins. Each reply has its numbers in the same order.
     next: usize,

@@ -9,7 +9,8 @@ use rce_cluster::model::finding::ChangeUnit;
 #[derive(Clone, Copy, Debug)]
 pub struct Scale {
     pub unit: ChangeUnit,
-    /// It is added to the earlier value, so that a rise from almost nothing to little does not count.
+    /// The amount that is added to the earlier value before a comparison, so that a rise from almost nothing to little does not
+    /// count.
     pub(crate) floor: f32,
 }
 
@@ -137,8 +138,8 @@ impl Signal {
         }
     }
 
-    /// Whether it rises because a node goes or returns: clients reconnect and catch up, and replicas sync. But a node that
-    /// `was_away` itself reports only afterwards what has taken its time.
+    /// Whether the number rises when a node goes or returns: clients reconnect and catch up, and replicas sync. The times of a node
+    /// that `was_away` itself are an exception, because it reports only afterwards what has taken its time.
     pub(super) fn follows_outages(&self, was_away: bool) -> bool {
         match self.family() {
             Family::Evictions | Family::Disk | Family::Handovers | Family::Logins => false,
@@ -147,7 +148,7 @@ impl Signal {
         }
     }
 
-    /// Its field, and its name within a sentence.
+    /// Returns the name of the number's field, and the words for the number within a sentence.
     pub fn describe(&self) -> (String, String) {
         match self {
             Self::Field(index) => (FIELDS[*index].name.to_owned(), FIELDS[*index].words.to_owned()),

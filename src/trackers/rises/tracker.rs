@@ -13,11 +13,11 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
 use rce_cluster::model::time::MonotonicTime;
 
-/// How long before and after the opening of a finding a rise belongs to it.
+/// A rise belongs to a finding if it comes at most so long before or after the finding opens.
 pub const SAME_TIME: Duration = Duration::from_secs(60);
 /// The score from which a value is a rise.
 const MIN_SCORE: f32 = 2.5;
-/// How long a node that goes or returns disturbs its shard. By then, the earlier values include the consequences.
+/// How long a node that goes or returns disturbs its shard. After this time, the earlier values include the consequences.
 const DISTURBANCE: Duration = Duration::from_secs(360);
 
 /// A value far above its earlier peak, in one poll.
@@ -44,7 +44,8 @@ impl Rise {
 struct NodeNumbers {
     is_primary: Option<bool>,
     readings: Readings<SignalReading>,
-    /// Not every poll reads the commands, so they have their own periods. Each reading has the imported bytes, too.
+    /// The readings of INFO commandstats, each with the imported bytes. Not every poll has one, so `command_peaks` has its own
+    /// periods.
     command_readings: Readings<(Arc<CommandCounts>, Option<u64>)>,
     peaks: Peaks,
     command_peaks: Peaks,

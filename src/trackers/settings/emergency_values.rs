@@ -7,13 +7,13 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 pub struct EmergencyValue {
     pub setting: &'static str,
     pub value: &'static str,
-    /// What it costs while it stays, as a sentence.
+    /// What the value costs while it stays, as a sentence.
     pub risk: &'static str,
-    /// Whether servers have it unless they are configured otherwise. Then it is no sign of an outage.
+    /// Whether this is the default value of the servers. A default is no sign of an outage.
     pub is_default: bool,
     /// Whether the usual value lets the server replace a file that may have lost keys.
     pub protects_file: bool,
-    /// Whether a node has the outage that it is for. The last argument is the usual value.
+    /// Whether a node has the outage for which steps ask for this value. The last argument is the usual value of the setting.
     pub is_needed: fn(&Outages, &Member, &str) -> bool,
 }
 

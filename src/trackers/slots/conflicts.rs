@@ -27,7 +27,7 @@ pub(crate) fn update_conflicts(conflicts: &mut SlotConflicts, view: &ClusterView
 
         let common = first_slots.intersection(second_slots);
         let mut sets = previous.remove(&(first, second)).unwrap_or_default();
-        // A table of an earlier poll can keep a conflict, and confirms none.
+        // A node table from an earlier poll can keep a conflict open, but does not count as a further poll with the conflict.
         let has_old_table =
             |id| view.member(id).and_then(|it| it.snapshot.as_ref()).is_some_and(|it| it.has_old_table());
         if has_old_table(first) || has_old_table(second) {

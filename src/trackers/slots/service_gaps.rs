@@ -50,7 +50,7 @@ pub(crate) struct GapTracker {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct OpenGap {
     gap: Gap,
-    /// The first of the polls in a row that show its slots as uncovered.
+    /// The first of the polls in a row that show the slots of the gap as uncovered.
     #[serde(skip)]
     uncovered_since: Option<MonotonicTime>,
 }
@@ -100,7 +100,7 @@ impl GapTracker {
             let Some(owner) = view.member(restart.node) else { continue };
             let is_observed =
                 view.polled_at.duration_since(restart.last_seen.at) <= interval * MAX_POLL_INTERVALS;
-            // After a request for a handover, it was a replica when it restarted.
+            // A node that has requested a handover since its start was a replica when it restarted.
             let has_kept_slots = view.is_voting_primary(owner.id)
                 && owner.owns_slots()
                 && owner.cluster_info().is_some_and(|info| info.count_handover_requests() == 0);
@@ -281,7 +281,7 @@ fn are_most_silent(view: &ClusterView) -> bool {
     replying.count() * 2 < queried.count().max(1)
 }
 
-/// Whether slots have no owner or a failed one in the table of a node.
+/// Whether the node table of a member has slots without an owner, or with a failed owner.
 fn lacks_slots_of_others(member: &Member) -> bool {
     member
         .cluster_info()

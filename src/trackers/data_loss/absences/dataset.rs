@@ -15,7 +15,8 @@ pub(super) struct Dataset {
     has_aof: bool,
     keys: u64,
     keys_without_ttl: u64,
-    /// The poll in which most keys of a primary were gone. It is cleared when its commands have been read, which show a flush.
+    /// The poll in which most keys of a primary were gone. It is cleared by the next reading of INFO commandstats, which shows
+    /// whether a flush was the cause.
     pub(super) unexplained_fall_at: Option<MonotonicTime>,
 }
 
@@ -65,7 +66,8 @@ impl Dataset {
         start
     }
 
-    /// Whether the AOF has lacked keys: a new process has clearly fewer than the previous one, and has not deleted any.
+    /// Whether the AOF that a new process has loaded lacked keys. The process then has clearly fewer keys than the previous one, and
+    /// has not deleted any.
     fn is_shortened(&self, member: &Member, keys_without_ttl: u64) -> bool {
         let has_fewer = self.keys_without_ttl.saturating_sub(keys_without_ttl) >= MIN_LOST_KEYS
             || is_most_lost(self.keys_without_ttl, keys_without_ttl);

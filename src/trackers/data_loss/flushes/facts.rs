@@ -19,8 +19,9 @@ pub struct Flush {
     pub keys: u64,
     /// Whether it emptied an owner of slots that is no cache.
     pub is_loss: bool,
-    /// The polls between which it happened.
+    /// The flush happened after the poll at this time.
     pub held_until: MonotonicTime,
+    /// The flush happened before the poll at this time.
     pub emptied_at: MonotonicTime,
     /// The poll that showed the command.
     pub seen_at: MonotonicTime,

@@ -16,7 +16,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{MIN_LOST_KEYS, is_cache, is_loss, is_most_lost};
 
-/// A fall by less than one in so many keys is everyday expiry and deletion.
+/// A fall by less than this fraction (10 means a tenth) of the keys counts as everyday expiry and deletion.
 const SMALLEST_FALL: u64 = 10;
 
 /// Longest time between two polls in which clients would hardly delete most keys one by one.
@@ -26,7 +26,7 @@ const SHORT_TIME: Duration = Duration::from_secs(120);
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Keys {
     all: u64,
-    /// Those that are no cache, and that do not expire soon.
+    /// The keys that are no cache, and that do not expire soon.
     lasting: u64,
 }
 
@@ -94,11 +94,11 @@ impl KeyspaceReading {
 pub(super) struct Removal {
     from: MonotonicTime,
     to: MonotonicTime,
-    /// The keys at its beginning.
+    /// The keys at the beginning of the step.
     keys: Keys,
-    /// Those of them that a FLUSHDB in this step has removed.
+    /// The part of `keys` that is gone if the flush in this step was a FLUSHDB.
     in_flushed_databases: Keys,
-    /// By how many keys their number fell; 0 for a small fall.
+    /// By how much the number of keys fell; 0 for a small fall.
     fall: u64,
     /// Whether the node served slots and was no cache.
     is_store: bool,
@@ -120,7 +120,7 @@ impl Removal {
             keys,
             in_flushed_databases: if before.has_databases { emptied } else { keys },
             fall: emptied.all.max(if fall >= keys.all / SMALLEST_FALL { fall } else { 0 }),
-            // A replica serves those of its primary.
+            // A replica counts as serving the slots of its primary.
             is_store: !before.is_cache && (before.slots > 0 || !before.is_primary),
             is_unexplained: is_loss(keys.lasting, left)
                 && !before.is_cache
@@ -129,7 +129,7 @@ impl Removal {
         }
     }
 
-    /// This step or an earlier one, whichever fits a flush better.
+    /// Returns this step or the `earlier` one, whichever fits a flush better: the one with the larger fall, or else with fewer keys.
     pub(super) fn or_better(self, earlier: Option<Self>) -> Self {
         let rank = |step: &Self| (step.fall, Reverse(step.keys.all));
         earlier.filter(|earlier| rank(earlier) > rank(&self)).unwrap_or(self)

@@ -15,7 +15,7 @@ use rce_cluster::shard::{count_keys_at_start, is_most_lost};
 pub(super) struct LastReply {
     /// The size of its AOF; `None` if it wrote none.
     aof_bytes: Option<u64>,
-    /// Its replicas that lacked most of its keys, whatever their offsets were.
+    /// The replicas that lacked most of the owner's keys, whatever their offsets were.
     incomplete_replicas: Vec<NodeId>,
 }
 
@@ -32,10 +32,10 @@ impl LastReply {
         Self { aof_bytes: read_aof_size(owner), incomplete_replicas }
     }
 
-    /// Whether a restarted owner has loaded a file with all writes up to that reply, which had this position.
+    /// Whether a restarted owner has loaded a file with all writes up to its last reply, at which it had this `position`.
     ///
-    /// An AOF has no offset, but each deletion makes it longer. A shorter AOF was cut, replaced or rewritten, and a poll cannot
-    /// tell which.
+    /// An AOF has no offset, but each deletion makes it longer. A shorter AOF was cut, replaced or rewritten, and a poll cannot tell
+    /// which.
     pub(super) fn is_in_files_of(&self, restarted: &Member, position: Option<&Position>) -> bool {
         if let (Some(before), Some(now)) = (self.aof_bytes, read_aof_size(restarted)) {
             return now > before && count_keys_at_start(restarted) != Some(0);
@@ -45,7 +45,7 @@ impl LastReply {
         loaded.is_some_and(|keys| keys > 0) && position.is_some_and(|last| last.is_in_file_of(restarted))
     }
 
-    /// Whether a promoted replica has received all writes up to that reply, which had this position.
+    /// Whether a promoted replica has received all writes up to the last reply of the old owner, which was at this `position` then.
     pub(super) fn was_replicated_to(&self, promoted: &Member, position: Option<&Position>) -> bool {
         let Some(last) = position else { return false };
 

@@ -16,7 +16,7 @@ pub struct KeyHistory {
     pub keys: u64,
     /// Time of the last reply.
     pub replied_at: MonotonicTime,
-    /// The last time it lost most of its keys; `None` once it has half as many again.
+    /// The last time that the node lost most of its keys; `None` once it has at least half of the earlier number again.
     pub loss: Option<KeyLoss>,
 }
 
@@ -31,7 +31,7 @@ pub struct KeyLoss {
 }
 
 impl KeyLoss {
-    /// Describes it as part of a sentence about the node: `had 1000 until 5 s ago`.
+    /// Describes the loss as part of a sentence about the node: `had 1000 until 5 s ago`.
     pub fn describe(self, now: MonotonicTime) -> String {
         format!("had {} until {} ago", self.keys_before, format_seconds(now.seconds_since(self.seen_at)))
     }
@@ -46,9 +46,10 @@ pub struct DataLoss {
     pub held_until: Option<MonotonicTime>,
     /// Time of the first poll that showed the loss.
     pub seen_at: MonotonicTime,
-    /// What happened.
+    /// How the keys were lost.
     pub cause: LossCause,
-    /// Whether it is a loss only with the keys that the server was allowed to evict, although it did not need to.
+    /// Whether the missing keys may be a cache. They are a loss only if the keys count that the server was allowed to evict, although
+    /// it did not need to.
     #[doc(hidden)]
     #[serde(default)]
     pub may_be_cache: bool,
@@ -58,24 +59,24 @@ pub struct DataLoss {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LossCause {
-    /// It was restarted.
+    /// The primary was restarted.
     Restart,
-    /// It took over the slots of this primary.
+    /// The node took over the slots of the primary with this id.
     Failover(NodeId),
 }
 
 /// Slots have gone to other shards, and most of their keys have not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MovedLoss {
-    /// The slots.
+    /// The slots that have moved.
     pub slots: SlotSet,
-    /// Their previous owner, which may have left the cluster.
+    /// The previous owner of the slots, which may have left the cluster.
     pub old_owner: NodeId,
-    /// Its label.
+    /// The label of the previous owner.
     pub old_label: Arc<str>,
-    /// Its shard.
+    /// The shard of the previous owner.
     pub old_shard: Arc<str>,
-    /// Number of keys that it certainly had in them, as in [`DataLoss`].
+    /// Number of keys that the previous owner certainly had in the slots, counted as in [`DataLoss`].
     pub keys_before: u64,
     /// Number of keys that the new owners had in them when the loss was seen, at most.
     pub keys_after: u64,

@@ -44,12 +44,13 @@ struct Holder {
     keys: KeyCounts,
     total: u64,
     replied_at: MonotonicTime,
-    /// Whether it was down in the last poll in which it had them.
+    /// Whether the owner was down in the last poll in which it had all of its slots.
     has_failed: bool,
-    /// Whether a migration from it has been open since. Its target may have the keys already.
+    /// Whether a migration from the owner has been open since. The target of that migration may have the keys already.
     #[serde(default)]
     was_migrating: bool,
-    /// Whether slots have left it since that may have taken their keys along. Its last total then proves nothing about the others.
+    /// Whether slots have left the owner since, and may have taken their keys along. Its last total of keys then proves nothing about
+    /// the remaining slots.
     #[serde(skip)]
     is_total_outdated: bool,
 }
@@ -69,7 +70,8 @@ struct Move {
     /// The keys of the nodes that owned the slots in the last poll.
     #[serde(rename = "highest")]
     latest: KeysByNode,
-    /// The sum of all decreases in these keys. Neither new keys nor a next owner must hide that clients have deleted some.
+    /// The sum of all decreases in `latest`. It is kept so that neither new keys nor a further owner hides that clients have deleted
+    /// keys.
     #[serde(default)]
     deleted: u64,
     unchanged_polls: u32,
@@ -128,7 +130,7 @@ impl MoveTracker {
                         || moved.is_flushed(view)
                         || age > MAX_MOVE_TIME => {}
                 _ if age > MAX_COMPARED_TIME => {}
-                // A count is missing, perhaps that of the old owner.
+                // The move stays open because a key count is missing, perhaps that of the old owner.
                 _ => self.moves.push(moved),
             }
         }
@@ -195,7 +197,7 @@ impl MoveTracker {
         let unseen = now.seconds_since(holder.replied_at);
         let is_back = view.member(id).is_some_and(|old| old.info().is_some());
 
-        // A node without slots may have been its replica.
+        // A new owner that had no slots may have been a replica of the old owner, and so may have the keys.
         let is_without_keys = holder.has_failed
             && !holder.was_migrating
             && !is_back
@@ -264,12 +266,12 @@ impl MoveTracker {
             self.counted_totals.insert(owner.id, total.saturating_sub(uncounted));
         }
 
-        // It has twice as many keys as were counted.
+        // The owner has more than twice as many keys as were counted, so the count is outdated.
         if self.counted_totals.get(&owner.id).is_some_and(|counted| is_loss(total, *counted)) {
             to_count.insert(owner.id);
         }
 
-        // It has released slots that nobody owns yet, or claims those of the replica that replaced it.
+        // The owner has released slots that nobody owns yet, or it claims the slots of the replica that replaced it.
         let last = self.holders.get(&owner.id).filter(|holder| holder.slots != owner.slots);
         if last.is_some_and(|holder| !holder.slots.difference(&owner.slots).is_empty())
             || !view.is_voting_primary(owner.id)
@@ -376,7 +378,8 @@ impl Move {
         is_loss(keys_before, arrived) && !is_most_lost(keys_before, gone) && !self.is_flushed(view)
     }
 
-    /// Whether clients have also emptied the slots that kept their owner.
+    /// Whether the slots that kept their owner have lost most keys, too. Clients have then emptied the cluster, and the move is not
+    /// the cause.
     fn is_flushed(&self, view: &ClusterView) -> bool {
         let mut now = totals_of(view.owners());
         now.retain(|id, _| self.before.contains_key(id));
@@ -386,7 +389,7 @@ impl Move {
     }
 }
 
-/// Only these keys are counted by slot.
+/// Counts the keys of database 0, which are the only keys that are counted by slot.
 fn count_first_database(snapshot: &NodeSnapshot) -> u64 {
     snapshot.databases.iter().find(|database| database.number == 0).map_or(0, |database| database.keys)
 }

@@ -22,7 +22,7 @@ pub(super) struct OpenLoss {
     pub(super) loss: MovedLoss,
     /// The keys in its slots, as estimated.
     keys: i64,
-    /// Keys and slots of their owners at the last reply.
+    /// The keys and the slots of each present owner of the moved slots, at its last reply.
     owners: BTreeMap<NodeId, (u64, SlotSet)>,
     /// The slots that are to be counted, and since when.
     uncounted: Option<(SlotSet, MonotonicTime)>,
@@ -40,8 +40,8 @@ impl OpenLoss {
         }
     }
 
-    /// Adds a view, and returns whether the loss is still open. `counted` are the keys in its slots by the last counts; `None` if
-    /// an owner cannot be counted. Adds the owners that are to be counted now.
+    /// Adds a view, and returns whether the loss is still open. `counted` is the number of keys in the moved slots by the last
+    /// counts; `None` if an owner cannot be counted. The owners that are to be counted now are added to `to_count`.
     pub(super) fn update(
         &mut self,
         view: &ClusterView,

@@ -20,15 +20,15 @@ pub struct FailoverTraffic {
     pub new_primary: NodeId,
     /// The previous primary.
     pub old_primary: NodeId,
-    /// Its label: it may have left the cluster since.
+    /// The label of the previous primary, which may have left the cluster since.
     pub old_label: Arc<str>,
     /// The usual commands of clients before the failover.
     pub before: f64,
-    /// Their commands now; `None` until the new primary has served for `failover_traffic_seconds`.
+    /// The commands of clients now; `None` until the new primary has served for `failover_traffic_seconds`.
     pub now: Option<f64>,
     /// MOVED replies of the previous primary; `None` if it does not reply or does not count them.
     pub redirects: Option<f64>,
-    /// Whether too much is still missing, and less load on the whole cluster does not explain it.
+    /// Whether too many commands are still missing, and less load on the whole cluster does not explain that.
     pub is_missing: bool,
     /// The clients that the previous primary redirects; `None` until they were queried.
     #[serde(skip)]

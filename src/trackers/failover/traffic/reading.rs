@@ -22,7 +22,7 @@ pub(super) struct TrafficReading {
     redirects: Option<u64>,
     /// PUBLISH commands, which any node runs.
     published: u64,
-    /// Number of slots that it serves.
+    /// Number of slots that the node serves; 0 while its `cluster_state` is `fail`.
     pub(super) slots: u32,
 }
 
@@ -56,7 +56,8 @@ impl TrafficReading {
         })
     }
 
-    /// `None` if the counters were reset, or the node has changed its role or slots.
+    /// Computes the rates since an earlier reading. Returns `None` if the counters were reset, or the node has changed its role or
+    /// slots.
     pub(super) fn rates_since(&self, earlier: &Self, span: Span) -> Option<Rates> {
         if self.slots != earlier.slots {
             return None;

@@ -97,9 +97,9 @@ impl Point {
 /// Where the points of one shard are.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Column {
-    /// Its index in each step.
+    /// The index of the shard's point in each step.
     pub(crate) index: usize,
-    /// The number of its first step. Before it, the index may have been that of another shard.
+    /// The number of the shard's first step. In earlier steps, the index may have belonged to another shard.
     pub(crate) first_step: u64,
 }
 

@@ -12,7 +12,8 @@ pub(super) struct Counts {
 }
 
 impl Counts {
-    /// Adds up the newest steps until the sum is enough, or all of them. Returns the older steps, too.
+    /// Adds up steps, beginning with the newest, until the sum `is_enough` or no step is left. Returns the remaining older steps and
+    /// the sum.
     pub(super) fn sum_newest(mut steps: &[Self], is_enough: impl Fn(Self) -> bool) -> (&[Self], Self) {
         let mut sum = Self::default();
         while let Some((newest, older)) = steps.split_last()

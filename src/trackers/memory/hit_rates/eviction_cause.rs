@@ -9,7 +9,7 @@ use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 const KEPT_DATA: f64 = 0.9;
 /// By which factor the largest buffer of a client must have grown to show a burst between two polls.
 const CLIENT_GROWTH: u64 = 4;
-/// Number of such buffers that must be enough to displace the lost data.
+/// The buffers of clients explain an eviction only if this many buffers of the largest size would displace the lost data.
 const MAX_CLIENTS: u64 = 200;
 
 /// The memory of a primary in one poll, in bytes.
@@ -41,7 +41,8 @@ impl Memory {
     }
 }
 
-/// The cause by the last poll before the eviction and all polls since. `known` is the result of the previous poll.
+/// Finds the cause of a mass eviction by comparing the last poll `before` it with the polls `during` it. `known` is the result of the
+/// previous poll.
 pub(super) fn find_cause(before: &Memory, during: &[Memory], known: EvictionCause) -> EvictionCause {
     let Some(now) = during.last() else { return known };
     if now.measure_data() as f64 >= before.measure_data() as f64 * KEPT_DATA {

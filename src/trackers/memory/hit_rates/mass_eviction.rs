@@ -10,17 +10,19 @@ use rce_cluster::model::event_log::mass_eviction::{EvictionCause, MassEviction};
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Keys below which their number means nothing.
+/// The fewest keys that a shard must have had for a loss to count as a mass eviction.
 const MIN_KEYS: f32 = 100.0;
-/// Share of the keys that must be lost, and the seconds within which that must happen.
+/// Share of the keys that a mass eviction removes at least.
 const MIN_SHARE: f32 = 0.25;
+/// Seconds within which that share must be lost.
 const SECONDS: f64 = 120.0;
 /// Further share of the keys that an eviction must take to count as going on.
 const MIN_FURTHER_SHARE: f32 = 0.01;
 /// The eviction is over when it has not taken [`MIN_FURTHER_SHARE`] of the keys for so many seconds.
 const END_SECONDS: f64 = 9.7;
-/// Seconds for which a loss can explain a new decrease of the hit rate, and the share of the keys whose return ends that earlier.
+/// Seconds for which a mass eviction can explain a new decrease of the hit rate.
 const RECENT_SECONDS: f64 = 600.0;
+/// Share of the earlier keys at which the shard is refilled, which ends that time early.
 const REFILLED: f32 = 0.9;
 
 /// The primary in one poll.
@@ -42,7 +44,7 @@ pub(super) struct EvictionWatch {
     /// Whether the keys of `recent` are still being evicted.
     #[serde(skip)]
     is_ongoing: bool,
-    /// With the last poll in which it took many keys.
+    /// The recent mass eviction, with the last poll in which it took many keys.
     recent: Option<(MassEviction, MonotonicTime)>,
 }
 

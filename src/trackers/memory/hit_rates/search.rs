@@ -6,7 +6,7 @@ use crate::statistics::lower_median;
 
 /// Shortest time over which a hit rate is judged, in seconds.
 pub(super) const MIN_SECONDS: f32 = 120.0;
-/// The same after a mass eviction.
+/// Shortest time over which a hit rate is judged after a mass eviction, in seconds.
 const MIN_SECONDS_AFTER_LOSS: f32 = 10.0;
 /// Longest time that a decrease may take to show, in seconds.
 const MAX_SECONDS: f32 = 2400.0;
@@ -15,17 +15,20 @@ pub(super) const USUAL_SECONDS: f32 = 600.0;
 
 /// How much lower the hit rate must be than before.
 const MIN_DECREASE: f32 = 0.05;
-/// Each miss is a read of the database behind the cache. So misses must also grow by this share, unless the decrease is a large one.
+/// Share by which the misses must grow, because each miss is a read of the database behind the cache. From a hit rate of 80 %, the
+/// misses must grow from 20 % to 25 % of the reads.
 const MIN_MISS_GROWTH: f32 = 0.25;
+/// A decrease of the hit rate that counts even if the misses have grown by less than [`MIN_MISS_GROWTH`].
 const LARGE_DECREASE: f32 = 0.1;
-/// Share of the time in which it must have been lower. One bad minute can spoil the average of many.
+/// Share of the time in which the hit rate must have been low. One bad minute can spoil the average of many.
 const MIN_LOW_SHARE: f32 = 0.72;
 /// Smallest statistic of a significant difference: six standard deviations. Each shard is tested thousands of times a day.
 const MIN_DIFFERENCE: f64 = 36.0;
-/// Median of that statistic for independent reads.
+/// Median of the statistic of a difference, if the reads are independent and the hit rate has not changed.
 const MEDIAN_BY_CHANCE: f64 = 0.455;
 
-/// Additional reads count if they lower the hit rate to this share of the usual one, for so many seconds.
+/// A share and a number of seconds. Misses of additional reads count as harmful if they keep the hit rate at or below this share of
+/// the usual one for so long.
 const LASTING_LOAD: (f32, f32) = (2.0 / 3.0, 1800.0);
 
 /// The steps since a moment, compared with those before it.
@@ -43,7 +46,7 @@ impl Comparison {
         self.usual - self.hit_rate >= ((1.0 - self.usual) * MIN_MISS_GROWTH).min(LARGE_DECREASE)
     }
 
-    /// Whether there are reads, and their hit rate is nearer to the lower one than to the usual one.
+    /// Whether `counts` has reads, and their hit rate is nearer to the decreased hit rate than to the usual one.
     pub(super) fn is_low(&self, counts: Counts) -> bool {
         counts.hit_rate().is_some_and(|hit_rate| hit_rate < (self.usual + self.hit_rate) / 2.0)
     }
@@ -80,7 +83,7 @@ pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bo
     })
 }
 
-/// Adds up the newest steps of so many seconds, and `earlier` if the steps are too few.
+/// Adds up the newest steps until they cover `seconds`. If all steps cover less, `earlier` is added, too.
 pub(super) fn sum_past(earlier: Counts, steps: &[Counts], seconds: f32) -> Counts {
     let (_, sum) = Counts::sum_newest(steps, |sum| sum.covers(seconds));
     if sum.covers(seconds) { sum } else { sum.plus(earlier) }
@@ -124,9 +127,12 @@ fn has_stayed_low(found: &Comparison, steps: &[Counts]) -> bool {
     low >= all * MIN_LOW_SHARE && found.is_low(newest)
 }
 
-/// Whether reads miss that would have found their key before. The hit rate also falls if a batch job adds reads of cold keys,
-/// but then the hits go on. It also falls if the reads of hot keys end at night, but then the misses do not grow. So both counters
-/// must have moved by half of what the decrease means for unchanged traffic.
+/// Whether reads miss that would have found their key before.
+///
+/// The hit rate also falls if a batch job adds reads of cold keys, but then the hits go on. It also falls if the reads of hot keys
+/// end at night, but then the misses do not grow. So hits and misses must both have changed by half as much as they would with
+/// unchanged traffic. For example, if 1000 reads per second fall from 90 % to 70 %, there must be 100 fewer hits and 100 more misses
+/// per second. [`LASTING_LOAD`] is the exception.
 fn is_harmful(found: &Comparison, before: Counts) -> bool {
     let Some((now, before)) = found.recent.per_second().zip(before.per_second()) else { return false };
     let half = (found.usual - found.hit_rate) / 2.0;

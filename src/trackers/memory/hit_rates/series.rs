@@ -11,7 +11,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Shortest length of a step, in seconds.
 const STEP_SECONDS: f32 = 15.0;
-/// The same after a mass eviction.
+/// Shortest length of a step after a mass eviction, in seconds.
 const SHORT_STEP_SECONDS: f32 = 5.0;
 /// Multiple of the usual reads from which they are a burst.
 const BURST: f32 = 3.0;
@@ -45,18 +45,19 @@ pub struct HitRate {
 /// A hit rate that is lower than it was in the recent past.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Decrease {
-    /// When it has fallen.
+    /// When the hit rate fell.
     pub since: MonotonicTime,
     /// The hit rate before that. It does not change while the decrease lasts.
     pub usual: f32,
     /// The hit rate of the last minutes with reads.
     pub hit_rate: f32,
-    /// The share of the keys that a mass eviction has removed when it fell, or since; `None` without one.
+    /// The share of the keys that a mass eviction has removed when the hit rate fell, or since; `None` without a mass eviction.
     pub lost_keys: Option<f32>,
     /// The cause of that mass eviction.
     #[serde(default)]
     pub cause: EvictionCause,
-    /// Number of reads whose hit rate varies by only an eighth of the decrease, so that chance does not end it.
+    /// Number of reads from which the present hit rate is measured. With so many, chance changes it by only an eighth of the
+    /// decrease, and so does not end the decrease.
     min_reads: f32,
 }
 
@@ -69,12 +70,12 @@ pub(super) struct Series {
     /// The step that is not complete yet.
     #[serde(skip)]
     current: Counts,
-    /// The time before the first step: `usual` as it was then.
+    /// The counts of the time before the first step. They are the value that `usual` had then.
     #[serde(skip)]
     earlier: Counts,
     #[serde(default)]
     evictions: EvictionWatch,
-    /// The sum of the recent past. State files have it in place of the steps.
+    /// The summed counts of the recent past. State files store them in place of the steps.
     usual: Counts,
     decrease: Option<Decrease>,
 }

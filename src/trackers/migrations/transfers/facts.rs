@@ -49,7 +49,7 @@ pub struct Reshard {
     pub targets: BTreeSet<Arc<str>>,
     /// Slots that have changed their owner.
     pub moved_slots: u64,
-    /// The last poll before it.
+    /// The last poll before the reshard.
     pub started_at: MonotonicTime,
     /// The last poll that showed that slots or keys had moved.
     pub progressed_at: MonotonicTime,
@@ -59,7 +59,7 @@ impl Reshard {
     /// Longest pause within one reshard, in seconds.
     const MAX_PAUSE: f64 = 30.0;
 
-    /// Whether slots that move at this time are a part of it.
+    /// Whether slots that move at this time belong to this reshard.
     pub fn continues_at(&self, at: MonotonicTime) -> bool {
         at.seconds_since(self.progressed_at) <= Self::MAX_PAUSE
     }

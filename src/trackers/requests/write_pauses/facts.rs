@@ -11,7 +11,8 @@ use rce_cluster::parse::blocked_clients::ListFailure;
 pub struct WritePauses {
     /// The owners whose clients are to be listed now.
     pub to_list: BTreeSet<NodeId>,
-    /// Those of them that are likely to be paused. If their list shows nothing, it is worth waiting for the next blocked client.
+    /// The owners in `to_list` that are likely to be paused. If their list shows nothing, it is worth waiting for the next blocked
+    /// client.
     pub to_watch: BTreeSet<NodeId>,
     /// The owners that are paused, with the number of clients that were held up.
     pub paused: BTreeMap<NodeId, u64>,

@@ -38,8 +38,8 @@ pub struct Gap {
     /// Whether more than a missing reply to the exporter shows it.
     #[doc(hidden)]
     pub is_confirmed: bool,
-    /// The seconds for which no poll has found the owner out of service, because it had recovered by the time of its reply. They
-    /// are passed on once, in [`ServiceRecord::brief_gaps`].
+    /// The seconds of the gap in which no poll has found the owner out of service, because it had recovered by the time of its reply.
+    /// They are passed on once, in [`ServiceRecord::brief_gaps`].
     #[doc(hidden)]
     #[serde(skip)]
     pub brief_seconds: f64,
@@ -64,21 +64,22 @@ pub struct StalledOwner {
     pub(super) owner: Arc<str>,
     pub slots: SlotSet,
     pub seconds: f64,
-    /// The first poll that it has missed because of them, and the time for which such polls count.
+    /// The first poll that the owner has missed because of the stalls.
     pub silent_since: Option<MonotonicTime>,
+    /// The seconds that the missed polls stand for.
     pub polled_seconds: f64,
-    /// The start and the seconds of those that are gaps.
+    /// The start and the seconds of each stall that is long enough to be a gap.
     pub long: Vec<(MonotonicTime, f64)>,
 }
 
 /// How well the slots have been served.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceRecord {
-    /// Slots times seconds that were observed since the exporter started. In a `PollResult`, this total and the next one
-    /// also have what only the checks can prove.
+    /// The observed time since the exporter started, in seconds multiplied by slots. In a `PollResult`, this total and `unserved`
+    /// also include what only the checks can prove.
     #[serde(skip)]
     pub observed: f64,
-    /// Those without service, in the order of [`GapReason::ALL`].
+    /// The part of `observed` without service, by reason, in the order of [`GapReason::ALL`].
     #[serde(skip)]
     pub unserved: [f64; GapReason::ALL.len()],
     /// The gaps of the last hour that have ended, oldest first.

@@ -17,14 +17,14 @@ const MIN_GAP: f64 = 2.0;
 #[derive(Clone, Copy, Debug)]
 struct MissedPolls {
     since: MonotonicTime,
-    /// The time that they stand for, without that of blind polls.
+    /// The seconds that the missed polls stand for. Blind polls do not count.
     seconds: f64,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnerStalls {
     silent: BTreeMap<NodeId, MissedPolls>,
-    /// The slow log also has stalls from before this time.
+    /// When the tracker began to watch. Earlier stalls, which the slow log can show, do not count.
     watching_since: Option<MonotonicTime>,
 }
 
