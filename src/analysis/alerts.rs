@@ -89,7 +89,7 @@ impl Alerts {
         self.labels.update(labels, self.due.list_due_as_ended(), now);
     }
 
-    /// The alerts that have ended under former labels, to be reported next to these.
+    /// Lists the alerts that have ended under former labels. They are reported next to the present `alerts`.
     pub(crate) fn list_former(&self, alerts: &[Alert]) -> Vec<FormerAlert> {
         self.labels.list_ended(alerts)
     }

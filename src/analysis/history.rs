@@ -51,7 +51,7 @@ pub struct History {
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,
-    /// They belong to the configured cluster, whichever nodes it has.
+    /// The incidents belong to the configured cluster, whichever nodes it has.
     incidents: Incidents,
     /// Time between polls.
     interval: Duration,
@@ -100,8 +100,8 @@ impl History {
         self.alerts.forget_cluster();
     }
 
-    /// Stores the nodes of each other cluster that shares none with this one. Returns those of all, as they were when they last
-    /// did not.
+    /// Stores the nodes of each other cluster that shares no node with this one. Returns the nodes of all other clusters, as they
+    /// were when each last shared no node with this one.
     pub fn add_other_clusters(
         &mut self,
         view: &ClusterView,
@@ -234,7 +234,7 @@ impl History {
         self.incidents.list_with_work(now)
     }
 
-    /// The primaries whose holds a step on the status page sets or ends.
+    /// Lists the primaries on which a step of the status page holds back full syncs, or allows them again.
     #[doc(hidden)]
     pub fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
         self.incidents.list_possible_holders()

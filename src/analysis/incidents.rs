@@ -145,7 +145,8 @@ impl Incidents {
         self.totals.proven
     }
 
-    /// What the text of an alert takes from its record, as of the previous poll.
+    /// Finds the incident of an alert, and returns what the text of the alert takes from its record. The record is that of the
+    /// previous poll.
     pub(crate) fn find_record(&self, query: RecordQuery<'_>) -> Option<IncidentReference> {
         let mut records = self.all.iter().rev().filter(|incident| incident.is_recorded());
         let incident = records.find(|it| query.id.map_or_else(|| it.had_finding(query), |id| id == it.id))?;
@@ -162,7 +163,7 @@ impl Incidents {
         self.all.iter().rev().filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
     }
 
-    /// The primaries whose holds a step of an open incident sets or ends.
+    /// Lists the primaries on which a step holds back full syncs, or allows them again. Only the incidents count that are not final.
     pub(crate) fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
         self.all.iter().filter(|it| !it.is_final).flat_map(|incident| incident.follow_ups.list_holders())
     }
@@ -188,7 +189,7 @@ impl Incidents {
         last.map(|from| Period { from, until: now })
     }
 
-    /// Gives one of `all` findings to an incident.
+    /// Gives the finding `urgent` to the most closely related incident, or begins a new incident. `all` are the findings of the poll.
     fn assign(&mut self, urgent: &UrgentFinding<'_>, all: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let open = self.all.iter().filter(|incident| !incident.is_final);
         let is_full = open.count() >= MAX_OPEN;
@@ -207,8 +208,8 @@ impl Incidents {
         self.all.push(Arc::new(Incident::new(id, urgent, is_start_known, poll)));
     }
 
-    /// Lets the incident of a finding begin at the first event that the finding sums up. It replaces the records of these events,
-    /// unless one of them has an alert.
+    /// Lets the incident of a finding begin at the first event that the finding sums up. The incident replaces the records of these
+    /// events. Nothing changes if one of those records has an alert.
     fn include_first_event(&mut self, urgent: &UrgentFinding<'_>, interval: Duration) {
         let Some(at) = urgent.finding.first_event_at else { return };
         let is_later = |incident: &Incident| incident.last_seen >= at.minus(interval * 2);
@@ -241,8 +242,8 @@ impl Incidents {
         self.samples.remove_old(poll.view.polled_at);
     }
 
-    /// Removes what has ended without a record, or long ago. Beyond the limit, those without an alert go first, and then those that
-    /// did not affect clients.
+    /// Removes the incidents that have ended without a record, or long ago. Beyond [`MAX_ENDED`], the incidents without an alert go
+    /// first, and then those that did not affect clients.
     fn remove_old(&mut self, now: MonotonicTime) {
         self.all.retain(|incident| {
             !incident.is_final
@@ -255,7 +256,7 @@ impl Incidents {
         }
 
         let without_alert = ended.clone().find(|(_, incident)| incident.first_alert.is_none());
-        // Of the others, the newer half always stays.
+        // If all incidents have an alert, one of the older half is removed.
         let older = ended.take(MAX_ENDED / 2);
         let least =
             older.min_by_key(|(_, incident)| (incident.harm.affected.is_some(), Reverse(incident.severity)));

@@ -62,9 +62,9 @@ const INSTEAD: &str =
 
 /// The content of one file, or of standard input.
 pub struct PastedText {
-    /// The name under which results refer to it.
+    /// The name under which results refer to the text.
     pub name: String,
-    /// Its content, in any Unicode encoding.
+    /// The content of the text, in any Unicode encoding.
     pub bytes: Vec<u8>,
 }
 
@@ -114,9 +114,9 @@ pub enum PasteError {
 /// A reply that was judged.
 #[derive(Clone, Debug)]
 pub struct JudgedReply {
-    /// Where it stands.
+    /// The lines in which the reply stands.
     pub lines: Lines,
-    /// What it is.
+    /// The command or file that the reply is from.
     pub kind: ReplyKind,
     /// The label of the node that sent it.
     pub node: String,
@@ -129,8 +129,8 @@ pub struct JudgedReply {
 pub struct PasteResult {
     /// The results of the checks. Those that the texts cannot decide are unknown.
     pub result: PollResult,
-    /// Whether the texts decide no check, or leave open whether slots are missing or a node is about to refuse writes.
-    /// A refused file does that, too.
+    /// Whether the texts decide no check, or leave open whether slots are missing or a node is about to refuse writes. It is also
+    /// true if servers would refuse a `nodes.conf` among the texts.
     pub is_inconclusive: bool,
     /// The faults with which servers do not load a `nodes.conf` among the texts.
     pub refusals: Vec<Refusal>,
@@ -209,7 +209,7 @@ fn judge_nodes(
 ) -> PasteResult {
     let of_each = Completeness::list(nodes);
     let all_tables = analyze_tables(settings, nodes, &of_each, |_| true);
-    // What a table lacks is concluded only from the tables that may be complete, if there are any.
+    // Findings about missing rows or slots come only from the tables that may be complete, if there are such tables.
     let has_both_kinds = !of_each.iter().flatten().map(|table| table.rows.is_incomplete()).all_equal();
     let whole_tables = has_both_kinds
         .then(|| analyze_tables(settings, nodes, &of_each, |table| !table.rows.is_incomplete()));

@@ -18,11 +18,11 @@ const MIN_CLUSTERS: usize = 3;
 /// How long a cluster must be unreachable alone to lose the label: longer than all clusters need to return after the network has.
 const TIME_ALONE: Duration = Duration::from_secs(30);
 
-/// The same in poll intervals, if that is longer.
+/// The number of poll intervals that replaces [`TIME_ALONE`] if they take longer.
 const POLLS_ALONE: u32 = 3;
 
-/// How long the label waits for another outage. After repeated outages an alert is due in the first poll that fails, before the
-/// other clusters are polled.
+/// How long a cluster keeps the label for another outage. After repeated outages, an alert is due in the first poll that fails,
+/// before the other clusters are polled.
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 
 /// Follows which clusters of one exporter are unreachable.
@@ -31,11 +31,11 @@ pub struct UnreachableClusters(BTreeMap<Arc<str>, ClusterState>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct ClusterState {
-    /// `None` before its first poll.
+    /// Whether the cluster was unreachable in its last poll; `None` before its first poll.
     is_unreachable: Option<bool>,
-    /// When it was last unreachable together with many; `None` once it has lost the label.
+    /// When the cluster was last unreachable together with many others; `None` once it has lost the label.
     together_at: Option<MonotonicTime>,
-    /// Since when it is unreachable while most others are not.
+    /// Since when the cluster is unreachable while most others are reachable.
     alone_since: Option<MonotonicTime>,
 }
 

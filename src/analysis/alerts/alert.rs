@@ -9,29 +9,30 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Severity};
 use rce_diagnosis::checks::{AlertLabels, Check};
 
-/// The state of one alert. There is none while the problem has not lasted for long enough, and while the result is unknown.
+/// The state of one alert. An alert has no state while its problem has not lasted for long enough, or while the result of its check
+/// is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alert {
     /// Code of the check.
     pub check: &'static str,
-    /// Its configured severity.
+    /// The configured severity of the check.
     pub severity: Severity,
     /// Where the problem is.
     pub place: AlertPlace,
     /// Whether somebody must be notified; `false` if the problem is over, or there is none.
     pub is_due: bool,
-    /// What is wrong and what to do. Only an alert that is due can have it. Steps that do not fit into one label of a
-    /// metric are a second line.
+    /// What is wrong and what to do. Only an alert that is due can have a text. Steps that do not fit into one label of a metric are
+    /// on a second line.
     pub text: Option<Arc<str>>,
-    /// Whether it is due for nothing but planned work; `None` if its check never reports such work.
+    /// Whether the alert is due only because of planned work; `None` if its check never reports such work.
     #[doc(hidden)]
     pub is_planned: Option<bool>,
-    /// The parts of its text. Those about an end outlast the alert for a few minutes.
+    /// The parts of the text. The parts about the end of a problem outlast the alert for a few minutes.
     #[doc(hidden)]
     pub message: Option<Arc<Message>>,
 }
 
-/// Where the problem of an alert is. Parts that are not a single one are empty.
+/// Where the problem of an alert is. A field is empty unless the problem is in a single shard, or on a single node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AlertPlace {
     /// The shard.

@@ -34,7 +34,7 @@ struct LastFinding {
     /// Shared, because each save copies all alerts.
     finding: Arc<Finding>,
     seen_at: MonotonicTime,
-    /// Whether it was added to the results of this poll.
+    /// Whether the finding was added to the results of this poll.
     is_carried: bool,
 }
 

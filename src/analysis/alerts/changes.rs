@@ -15,10 +15,12 @@ use rce_diagnosis::checks::{CheckResult, Symptom};
 use rce_trackers::rises::{Family, Rise, RiseTracker, SAME_TIME, Signal};
 
 const MAX_CHANGES: usize = 3;
-/// The share of the time that a command must take, and the bytes per second that a node must transfer, to slow anything down.
+/// The share of the time that a command must take to slow anything down.
 const MIN_SLOWING_TIME: f32 = 0.05;
+/// The bytes per second that a node must transfer to slow anything down.
 const MIN_SLOWING_BYTES: f32 = 1e6;
-/// Seconds between two events of a finding, such as stalls, from which the later one gets its own changes.
+/// A finding can report several events, such as stalls. An event gets its own changes if it is more than so many seconds from the
+/// previous one.
 const OTHER_EVENT: f64 = 120.0;
 
 /// The changes of the open findings, by check and subject.
@@ -125,8 +127,8 @@ impl Observation {
     /// Takes one number from each of the families with the highest scores, if possible on a node of the finding itself.
     fn choose_changes(&mut self, finding: &Finding) {
         let candidates = self.highest.iter().filter_map(|((signal, node), highest)| {
-            // One long call can block a node, so the highest share of time counts. Of any other number, one high value may be chance,
-            // so the second highest counts.
+            // For a share of time, the highest value counts, because one long call can block a node. For any other number, the second
+            // highest value counts, because one high value may be chance.
             let is_time = signal.scale().unit == ChangeUnit::TimeRatio;
             let rise = if is_time { highest.first() } else { highest.get(1) };
             Some((node, rise?))
@@ -161,7 +163,7 @@ fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> BTreeSet<&'a 
     finding.list_members(view).map(|node| &*node.shard).chain(finding.subject.shard.as_deref()).collect()
 }
 
-/// Whether a rise can have to do with a symptom, and does not merely repeat it.
+/// Whether a rise is shown under a finding with this symptom. It must be able to cause the symptom, and must not merely repeat it.
 fn is_shown(rise: &Rise, symptom: Symptom) -> bool {
     match (symptom, rise.signal.family()) {
         (Symptom::Replication, Family::Forks | Family::Syncs)

@@ -15,10 +15,11 @@ use rce_cluster::model::time::WallTime;
 use rce_diagnosis::advice::{Causes, Step};
 use rce_diagnosis::checks::CheckResult;
 
-/// Ends the part before the steps if a node is missing. The last resort is in no notification: it is a decision.
+/// The last sentence before the steps if a node is missing. The last resort itself is in no notification, because a person must
+/// decide on it.
 const LAST_RESORT: &str = "If a node is gone permanently, see the last resort on the status page.";
 
-/// Is in the text of a cause whose effect has been sent before.
+/// The sentence in the text of a cause if the alert of its effect has been sent before.
 const SENT_BEFORE: &str = "An earlier alert had the same steps.";
 
 /// The steps of a finding, and whether its text mentions the last resort.
@@ -31,7 +32,7 @@ pub(super) struct TextSources<'a> {
     pub(super) causes: Causes<'a>,
     limits: &'a ChangedLimits,
     find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
-    /// Hundreds of alerts can have the same steps.
+    /// The advice that was already computed, by finding. Hundreds of alerts can have the same steps.
     advice: RefCell<Vec<(*const Finding, Advice)>>,
     open: OnceCell<Vec<RootProblem>>,
 }
@@ -108,7 +109,8 @@ impl<'a> Description<'a> {
         !cause.check.is(own.check)
     }
 
-    /// Whether one of these alerts has had the same steps before: that of its group, or that of an effect in the same shard.
+    /// Whether one of these `alerts` has already had the same steps. That can be the alert of the finding's group, or the alert of
+    /// one of its effects in the same shard.
     pub(super) fn is_told_by(&self, alerts: &[Alert]) -> bool {
         let (result, own) = self.problem;
         let view = self.poll.view;
@@ -125,7 +127,8 @@ impl<'a> Description<'a> {
         findings.any(|it| it.caused_by == Some(result.check.code) && it.subject.shard_in(view) == shard)
     }
 
-    /// The check that guards the last copy of some keys, if the steps are its own or lack some for it; and their situation.
+    /// Finds the check that guards the last copy of some keys, if the steps belong to that check or some steps are withheld because
+    /// of it. Returns the code of that check, and the situation of the finding whose steps are shown.
     pub(super) fn find_guard(&self) -> Option<(&'static str, &'static str)> {
         let (result, finding) = self.cause;
         let guard = if finding.guards_last_copy {
@@ -136,8 +139,8 @@ impl<'a> Description<'a> {
         Some((guard.check.code, finding.situation))
     }
 
-    /// Returns the text, and the same text without what changes with the time alone. `is_told`: whether another alert has had these
-    /// steps before.
+    /// Writes the text twice: in full, and without the parts that change with the time alone. `is_told` is whether another alert has
+    /// had these steps before.
     pub(super) fn write(&self, is_told: bool) -> (Parts, Parts) {
         let (result, finding) = self.cause;
         let (own_result, own) = self.problem;
@@ -187,7 +190,8 @@ impl<'a> Description<'a> {
         (Parts::new(headline, &sentences.join(" "), steps), timeless)
     }
 
-    /// Whether the text of the cause describes the problem itself, as that of a check with a higher limit does.
+    /// Whether the text of the cause describes the problem itself. For example, the cause may be a check of the same value with a
+    /// higher limit.
     fn is_same_problem(&self) -> bool {
         let (own_result, own) = self.problem;
         let (result, cause) = self.cause;

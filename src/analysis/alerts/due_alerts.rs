@@ -38,7 +38,8 @@ pub(super) struct AlertTracker {
     checks: AlertsByCheck,
     #[serde(default)]
     reported_nodes: ReportedNodes,
-    /// For how long the exporter did not run before the next poll, which brings the configured holds.
+    /// For how long the exporter did not run. It is kept until the next poll, because only a poll has the configured holds to compare
+    /// it with.
     #[serde(skip)]
     absence: Duration,
 }

@@ -136,7 +136,8 @@ impl FluctuatingFindings {
 }
 
 impl FluctuatingProblem {
-    /// The problem after a poll whose finding needs no confirmation. It is never repeated, so it keeps only what identifies it.
+    /// Creates the problem for a finding that needs no confirmation. Such a finding is never repeated in later polls, so only its
+    /// subject and its situation are stored.
     fn from_certain(finding: &Finding, known: Option<Self>, now: MonotonicTime) -> Self {
         let finding = Finding { situation: finding.situation, ..Finding::new(finding.subject.clone(), "") };
         let streak = Some(PollStreak { since: now, polls: 1 });

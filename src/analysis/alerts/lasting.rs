@@ -14,28 +14,29 @@ const PAGE_TOTAL: Duration = Duration::from_secs(180);
 /// The time in which interrupted P1 problems add up, unless twice the hold is longer.
 const PAGE_WINDOW: Duration = Duration::from_secs(600);
 
-/// The interruptions of other problems that do not start their hold again, in total. With a long hold it is the hold.
+/// For how long a P2 or P3 problem may be interrupted in total before its hold starts again. If the hold is longer than
+/// [`SHORT_HOLD`], the hold itself is that limit.
 const SHORT_INTERRUPTION: Duration = Duration::from_secs(60);
 
-/// The longest hold that is short.
+/// The longest hold to which [`SHORT_INTERRUPTION`] applies.
 const SHORT_HOLD: Duration = Duration::from_secs(300);
 
 /// How long results may be unknown before a problem counts as interrupted.
 pub(super) const MAX_GAP: Duration = Duration::from_secs(180);
 
-/// Longer than nodes need to recover once a problem is repaired.
+/// The longest time for which a problem counts as brief. It is longer than nodes need to recover once a problem is repaired.
 const MOMENT: Duration = Duration::from_secs(10);
 
 /// How long a problem must last.
 #[derive(Clone, Copy)]
 pub(super) struct Hold {
     pub(super) time: Duration,
-    /// Decides how interruptions count.
+    /// The default severity of the check, which decides how interruptions count.
     default_severity: Severity,
 }
 
 impl Hold {
-    /// The configured hold. A disabled check has no result.
+    /// Takes the configured hold from the result of a check. A disabled check has no result, and gets its default hold.
     pub(super) fn new(check: &Check, result: Option<&CheckResult>) -> Self {
         Self::with_time(check, result.map_or(check.hold, |result| result.hold))
     }
@@ -63,8 +64,10 @@ impl ProblemTimes {
         Self { absent_at, ..Self::default() }
     }
 
-    /// Adds a poll with a known result, and forgets what is too old to count. `step` is the usual time from one poll to the
-    /// next. A longer time between two polls that show the problem counts for half of the hold at most.
+    /// Adds a poll with a known result, and forgets what is too old to count.
+    ///
+    /// `step` is the usual time from one poll to the next. If two polls that show the problem are further apart, the time between
+    /// them counts for at most half of the hold, or for `step` if that is longer.
     pub(super) fn add_poll(&mut self, hold: Hold, is_there: bool, now: MonotonicTime, step: Duration) {
         if is_there {
             if self.is_there
@@ -114,7 +117,7 @@ impl ProblemTimes {
         self.absent_at.is_some_and(|absent_at| absent_at > time)
     }
 
-    /// The same times, without what lies before `start`.
+    /// Returns a copy without the times before `start`.
     pub(super) fn cut_before(&self, start: MonotonicTime) -> Self {
         let mut later = self.clone();
         later.spans.retain(|(_, end)| *end >= start);

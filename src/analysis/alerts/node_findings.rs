@@ -49,7 +49,8 @@ struct OpenFinding<'a> {
 }
 
 impl OpenFinding<'_> {
-    /// Whether a node needs no row for it next to `other`. A check with a lower limit has the same headline.
+    /// Whether a node needs no row for this finding if it has a row for `other`. That is so for the same check, and for the same
+    /// headline, which a check with a lower limit has.
     fn is_covered_by(&self, other: &Self) -> bool {
         self.result.check.is(other.result.check) || self.finding.headline == other.finding.headline
     }

@@ -14,7 +14,8 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Step;
 use rce_diagnosis::checks::CheckResult;
 
-/// For how long the text of a new problem follows its quantities. They are at their limits when it begins.
+/// For how long the text of a new problem is renewed when only its quantities change. When a problem begins, its quantities have only
+/// just reached their limits.
 pub(super) const NEW_FOR: Duration = Duration::from_secs(600);
 
 /// A firing check, described by one of its findings.

@@ -23,7 +23,7 @@ pub(super) struct ReportedNodes {
 impl ReportedNodes {
     /// Begins a poll, and forgets the failures that no finding is about any more.
     pub(super) fn start_poll(&mut self, results: &[CheckResult], now: MonotonicTime) {
-        /// Covers the first polls after a start, which report no failover.
+        /// The shortest time for which a failure is remembered. It covers the first polls after a start, which report no failover.
         const MIN_AGE: Duration = Duration::from_secs(3600);
         self.failed.clear();
         let findings = results.iter().flat_map(|result| result.state.findings());

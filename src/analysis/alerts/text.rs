@@ -12,11 +12,11 @@ use rce_cluster::model::time::MonotonicTime;
 /// Shortest time between two changes of a text while its problem lasts.
 pub(super) const MIN_TIME: Duration = Duration::from_secs(60);
 
-/// Time after which other quantities are worth a new text. For a P1 they always are.
+/// Age from which a text is written again although only its quantities have changed. A P1 does not wait for this age.
 pub(super) const MAX_AGE: Duration = Duration::from_secs(3600);
 
-/// Time without the problem after which the text tells its end. It does so earlier if the alert has less than [`MIN_TIME`] left, because
-/// Prometheus must still scrape and evaluate it.
+/// Time without the problem after which the text reports that the problem is over. The text does so earlier if the alert has less
+/// than [`MIN_TIME`] left, because Prometheus must still scrape and evaluate the text.
 const TIME_UNTIL_END: Duration = Duration::from_secs(30);
 
 /// Shortest time between two changes of the text about the end.
@@ -38,19 +38,20 @@ pub(super) struct AlertText {
     has_steps_of_cause: bool,
     /// When the parts were written.
     written_at: MonotonicTime,
-    /// When the text last could change.
+    /// When the text was last compared with a new one, whether it changed or not.
     renewed_at: MonotonicTime,
     problem: Problem,
     /// The text after the problem, and when it was written.
     end: Option<(Arc<Message>, MonotonicTime)>,
-    /// Since when there is such a text.
+    /// Since when there is a text about the end.
     end_since: Option<MonotonicTime>,
-    /// Whether the problem has returned after such a text. The next one then waits, so that a flapping problem makes few series.
+    /// Whether the problem has returned after a text about its end. The next such text then waits, so that a flapping problem makes
+    /// few series.
     has_returned: bool,
 }
 
 impl AlertText {
-    /// `is_told`: whether another alert has had the same steps before this one.
+    /// Writes the first text of an alert. `is_told` is whether another alert has had the same steps before this one.
     pub(super) fn new(description: &Description<'_>, is_told: bool) -> Self {
         let (shown, parts) = description.write(is_told);
         let view = description.poll.view;
@@ -84,9 +85,10 @@ impl AlertText {
         self.end_since.is_some_and(|since| now.duration_since(since) < TIME_WITH_END)
     }
 
-    /// Writes the text again if it is old enough. Until then there is none if its steps might delete the last copy of some keys.
+    /// Writes the text again if it is old enough. If its steps might now delete the last copy of some keys, the alert has no text
+    /// until then.
     ///
-    /// A text with the steps of a cause is written again as soon as no cause is left, because the alert is then sent with it.
+    /// A text with the steps of a cause is written again as soon as no cause is left, because the alert is then sent with that text.
     pub(super) fn renew(&mut self, description: &Description<'_>) {
         let (result, finding) = description.problem;
         let now = description.poll.view.polled_at;

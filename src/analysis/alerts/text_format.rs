@@ -19,7 +19,7 @@ use rce_diagnosis::advice::{self, Step};
 const MAX_LENGTH: usize = 1000;
 /// Maximum length of the part before the steps.
 const MAX_SUMMARY_LENGTH: usize = 700;
-/// Length to which that part is cut if the first step fits only then.
+/// The part before the steps is cut to make room for the first step, but not to less than this length.
 const MIN_SUMMARY_LENGTH: usize = 300;
 const SENTENCE_END: &str = ". ";
 /// Begins the first step.
@@ -42,9 +42,10 @@ pub struct Message {
     pub headline: String,
     /// The other sentences about the problem.
     pub finding: String,
-    /// Has each command on a line of its own, with its caution. It is empty after the end of the problem.
+    /// The first step, with each command and its caution on a line of their own. It is empty after the end of the problem.
     pub first_step: String,
-    /// Whether it is about the worst due alert of its check. A notification about several alerts has its headline.
+    /// Whether the message is about the worst due alert of its check. A notification about several alerts has the headline of that
+    /// message.
     pub is_worst: bool,
     /// All sentences and as many whole steps as fit into two labels, with a line end between these.
     pub(super) whole: Arc<str>,
@@ -57,7 +58,7 @@ impl Message {
     }
 }
 
-/// What a message is made of. Its second label begins with a line end in the steps.
+/// The parts of which a message is made. A line end in `steps` marks where the second label begins.
 #[derive(Clone, Debug)]
 pub(super) struct Parts {
     headline: String,
@@ -115,7 +116,7 @@ impl Parts {
         Self { headline, summary, others, ..self }
     }
 
-    /// Whether they differ in nothing but quantities in the summary. Addresses and ids are no quantities.
+    /// Whether two texts differ only in the quantities in their summaries. Addresses and ids are no quantities.
     pub(super) fn is_like(&self, other: &Self) -> bool {
         let is_no_quantity = |word: &&str| {
             let word = word.trim_matches(|c: char| c.is_ascii_punctuation());
@@ -168,7 +169,8 @@ fn join_commands(step: &Step, separator: char) -> String {
     if step.commands.iter().any(|it| it.line.contains('`') || hide_step_marks(&it.line) != it.line) {
         return text + WITHOUT_COMMANDS;
     }
-    // After a command, the host of the step would read as the place to run it.
+    // An entry without a command line only names the host of the step. After a command, it would read as the place to run that
+    // command.
     let has_line = step.commands.iter().any(|command| !command.line.is_empty());
     let shown = step.commands.iter().filter(|command| !has_line || !command.line.is_empty());
     for (index, command) in shown.enumerate() {

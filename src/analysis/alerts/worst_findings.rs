@@ -24,7 +24,7 @@ pub(crate) struct WorstFindings(BTreeMap<&'static str, Worst>);
 struct Worst {
     /// The key of its subject.
     subject: String,
-    /// When it replaced a finding that was still open.
+    /// When this finding replaced a worst finding that was still open.
     replaced_at: Option<MonotonicTime>,
 }
 

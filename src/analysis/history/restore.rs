@@ -1,12 +1,13 @@
-//! Turns a history into a [`SavedState`], and continues with one.
+//! Turns a history into a [`SavedState`], and continues with such a state.
 //!
-//! A state belongs to the cluster with its node ids, whatever that is called. It is used when nodes with most of these ids reply,
-//! and dropped when others do. After a short absence with the same seeds it is used at once, because the nodes may all be down,
-//! or may have lost their ids. Its incidents are always used, unless it was saved under another name: nothing of such a state is used
-//! before the ids match.
+//! A state belongs to the cluster that has its node ids, whatever the name of that cluster. The state is used when nodes with most of
+//! these ids reply, and dropped when other nodes reply. After a short absence with the same seeds it is used at once, because the
+//! nodes may all be down, or may have lost their ids. Its incidents are always used, unless it was saved under another name: nothing
+//! of such a state is used before the ids match.
 //!
-//! A state is from the future if the wall clock is behind, as on another host. Its times are then moved back, as if its last poll had
-//! just ended. Its real age is not known, so it loses what a state loses that is as old as the clock is behind.
+//! A state is from the future if the wall clock is behind, as it can be on another host. Its times are then moved back, as if its
+//! last poll had just ended. Its real age is not known. So if the clock is an hour behind, the state loses the same facts as a state
+//! that is an hour old.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,17 +29,17 @@ const MAX_AGE: Duration = Duration::from_secs(86_400);
 pub(super) struct RestoreProgress {
     /// Whether the last view only lists the members of the state.
     is_view_stored: bool,
-    /// The node ids of the state, ascending, until the nodes that reply show whether it is theirs.
+    /// The node ids of the state, ascending. They are kept until the nodes that reply show whether the state is theirs.
     unconfirmed_ids: Option<Vec<NodeId>>,
-    /// The state, if it is not used before that.
+    /// The state, if it is not used before its node ids are confirmed.
     waiting: Option<Box<SavedState>>,
     /// How far the last poll of the state was in the future.
     clock_error: Duration,
 }
 
 impl History {
-    /// The state after the last poll. `None` if a file must not be replaced by it: nothing is known yet, or the state of the
-    /// file still waits for the nodes to reply.
+    /// Returns the state after the last poll. Returns `None` if the state file must not be replaced: nothing is known yet, or the
+    /// state in the file still waits for the nodes to reply.
     #[doc(hidden)]
     pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
         if self.restore.waiting.is_some() {
@@ -91,7 +92,7 @@ impl History {
         history.restore.unconfirmed_ids = Some(state.list_node_ids());
         let members = std::mem::take(&mut state.members);
 
-        // Otherwise the old addresses may lead to a cluster that is no longer meant.
+        // With other seeds, or after a long time, the stored addresses may lead to a cluster that is no longer meant.
         let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
         if has_same_seeds && age <= MAX_AGE {
             history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));

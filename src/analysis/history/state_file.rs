@@ -48,15 +48,15 @@ pub struct SavedState {
 /// Why a state file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateError {
-    /// It is cut off, was changed, or is no state file.
+    /// The file is cut off, was changed, or is no state file.
     #[error("it is damaged: {0}")]
     Damaged(String),
-    /// A later version of the program has written it.
+    /// A later version of the program has written the file.
     #[error("it has version {0} of the format, and this program reads up to version {VERSION}")]
     Newer(u64),
 }
 
-/// Its text is left out: it may quote a file that is no state file.
+/// Keeps only the position of a JSON error. Its message is left out, because it may quote a file that is no state file.
 impl From<serde_json::Error> for StateError {
     fn from(error: serde_json::Error) -> Self {
         Self::Damaged(format!("unexpected content in line {}, column {}", error.line(), error.column()))
@@ -70,7 +70,7 @@ struct Head {
 
 #[derive(Deserialize)]
 struct File<'a> {
-    /// Of the text of `state`. One wrong digit could be a data loss.
+    /// The checksum of the text of `state`. One wrong digit in the state could be reported as a data loss.
     crc32: u32,
     #[serde(borrow)]
     state: &'a RawValue,
@@ -85,7 +85,7 @@ pub struct StateIdentity {
 }
 
 impl StateIdentity {
-    /// Reads these few values of a file, and does not test the others; `None` if it is no state file.
+    /// Reads only the values that identify a state, and does not test the others. Returns `None` if the bytes are no state file.
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         #[derive(Deserialize)]
         struct PartialFile {

@@ -77,7 +77,7 @@ impl Chart {
     }
 }
 
-/// The highest share of two times. A share of 0 in one of them proves nothing if the other is unknown.
+/// Joins two shares into the higher one. Returns `None` if one is unknown and the other is 0, because that 0 proves nothing.
 fn join_shares(one: Option<f32>, other: Option<f32>) -> Option<f32> {
     let higher = find_higher(one, other)?;
     let are_both_known = one.is_some() && other.is_some();

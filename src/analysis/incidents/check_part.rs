@@ -23,20 +23,21 @@ const MAX_SHARDS: usize = 16;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct CheckPart {
     pub(super) severity: Severity,
-    /// Its first finding, also before relapses, and the last poll that showed one.
+    /// The time from the check's first finding, even before a relapse, to the last poll that showed a finding.
     pub(super) seen: Period,
-    /// Since when its present findings have been open. All findings that a check opens in one poll belong to one incident.
+    /// Since when each of the present findings has been open. All findings that a check opens in one poll belong to one incident.
     pub(super) open: Vec<MonotonicTime>,
     /// The shards of its findings. An empty name stands for all of them.
     #[serde(default)]
     shards: BTreeSet<Box<str>>,
-    /// Whether the timeline has its present findings, and their alert.
+    /// Whether the timeline has a line for the present findings.
     is_listed: bool,
+    /// Whether the timeline has a line for their alert.
     pub(super) is_alert_listed: bool,
 }
 
 impl CheckPart {
-    /// Creates it for the first finding of its check, which is not open in it yet.
+    /// Creates the part for the first finding of a check. The caller must still add that finding.
     pub(super) fn new(first: &UrgentFinding<'_>) -> Self {
         let severity = first.result.severity;
         let seen = Period { from: first.since, until: first.since };
@@ -60,12 +61,12 @@ impl CheckPart {
         }
     }
 
-    /// Whether it has had a finding in this shard. An empty name stands for the whole cluster.
+    /// Whether the check has had a finding in this shard. An empty name stands for the whole cluster.
     pub(super) fn concerns(&self, shard: &str) -> bool {
         shard.is_empty() || self.shards.is_empty() || self.shards.contains("") || self.shards.contains(shard)
     }
 
-    /// When one of its findings last opened, or when the last one closed.
+    /// When one of the findings last opened. If none is open, it is when the last one closed.
     pub(super) fn find_last_change(&self) -> MonotonicTime {
         self.open.iter().copied().max().unwrap_or(self.seen.until)
     }

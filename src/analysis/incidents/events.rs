@@ -7,7 +7,7 @@ use rce_cluster::model::event_log::TopologyChange;
 use rce_trackers::migrations::Reshard;
 
 impl Incident {
-    /// Copies the events that it lacks from the log. A reshard is one line, however many polls have shown that slots moved.
+    /// Copies the events that the incident lacks from the log. A reshard is one line, however many polls have shown that slots moved.
     pub(super) fn add_events(&mut self, poll: &PollFacts<'_>) {
         let log = &poll.summary.event_log;
         let reshards = &poll.summary.reshards;

@@ -11,19 +11,20 @@ use rce_diagnosis::advice::{self, EffectKind, MarkedStep, StepEffect};
 /// Bytes of the commands of one step.
 const MAX_COMMAND_BYTES: usize = 10_000;
 
-/// One step.
+/// A step that may still help after its finding has ended.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FollowUp {
-    /// The check of its finding, and since when that finding was open.
+    /// The code of the check whose finding had the step.
     pub check: Box<str>,
+    /// Since when that finding was open.
     pub(super) since: MonotonicTime,
     /// The last poll in which it was read.
     pub at: MonotonicTime,
-    /// Whether no open finding has it any more.
+    /// Whether no open finding has the step any more.
     pub(super) is_due: bool,
     /// Plain text, with the comments of its commands.
     pub text: Box<str>,
-    /// As people read them.
+    /// The commands of the step, in their form for people.
     pub commands: Vec<Box<str>>,
     #[serde(default)]
     pub(crate) effect: StepEffect,
@@ -54,12 +55,12 @@ impl FollowUp {
         Self { check, since: urgent.since, at, text: text.into(), commands, effect, ..Self::default() }
     }
 
-    /// Whether it makes another step needless.
+    /// Whether this step makes the `other` step needless.
     pub(super) fn includes(&self, other: &Self) -> bool {
         self.effect.includes(&other.effect) || (self.text == other.text && self.commands == other.commands)
     }
 
-    /// Whether a person must decide on it, because it brings deleted keys back.
+    /// Whether the step restores keys. A person must decide on such a step, because it brings deleted keys back.
     pub fn is_restore(&self) -> bool {
         self.effect.kind == EffectKind::Restore
     }

@@ -35,7 +35,8 @@ const TIME_ON_PAGE: Duration = Duration::from_secs(86_400);
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FollowUps {
     steps: Arc<Vec<FollowUp>>,
-    /// The saves, holds and reconnects of a split brain, each with the losers of its list. They go when one of these has synced.
+    /// The saves, holds and reconnects that prepare the end of a split brain. Each comes with the losing primaries that its list of
+    /// steps names, and is removed when one of them has synced.
     #[serde(default)]
     preparations: Arc<Vec<(FollowUp, Vec<NodeId>)>>,
     /// Whether steps were left out because of the limit.
@@ -43,7 +44,7 @@ pub struct FollowUps {
     /// The steps that findings have now, each with the first poll that showed it.
     #[serde(skip)]
     offered: Arc<Vec<FollowUp>>,
-    /// When they were read, and the checks and situations of the findings then.
+    /// When the steps were last read, and the checks and situations of the findings at that time.
     #[serde(skip)]
     reading: Option<(MonotonicTime, Vec<[&'static str; 2]>)>,
 }
@@ -54,7 +55,7 @@ impl FollowUps {
         self.steps.iter().filter(|step| step.is_due).collect()
     }
 
-    /// Whether one of them may not be done.
+    /// Whether a step that has outlasted its finding may not be done yet.
     pub fn has_work(&self) -> bool {
         self.steps.iter().any(|step| step.is_due && !step.is_done)
     }
@@ -99,7 +100,8 @@ impl FollowUps {
         self.follow_servers(poll.view);
     }
 
-    /// Keeps the steps that findings have shown for long enough, and marks those that no finding has any more.
+    /// Reads the steps of the `shown` findings. Keeps the steps that were shown for long enough, and marks as due those that no
+    /// finding has any more.
     fn read_lists(&mut self, shown: &[&UrgentFinding<'_>], causes: &Causes<'_>, poll: &PollFacts<'_>) {
         let view = poll.view;
         let now = poll.view.polled_at;
@@ -131,7 +133,7 @@ impl FollowUps {
         for (step, losers) in Arc::make_mut(&mut self.preparations) {
             step.is_due = !losers.iter().any(|id| is_claimant(*id, view));
         }
-        // A rejoin that another finding has, too, stays before its restore.
+        // A rejoin becomes due with its own finding, even if another finding has it, too. That keeps it before its restore.
         for step in Arc::make_mut(&mut self.steps) {
             let is_shared = step.effect.kind == EffectKind::Release;
             step.is_due =

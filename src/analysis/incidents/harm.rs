@@ -14,7 +14,7 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::MAX_POLL_INTERVALS;
 use rce_trackers::requests::{compute_deviation, has_changed};
 
-/// The longest time without samples for which the rates before and after it stand.
+/// The longest time without samples that is estimated from the rates before and after it.
 const MAX_BRIDGED: Duration = Duration::from_secs(120);
 
 /// Seconds for which clients may go on failing until they have found a node that serves again.
@@ -61,15 +61,16 @@ pub struct Harm {
     passing_seconds: f64,
     pub requests: RequestSum,
     pub(crate) peak: Option<Peak>,
-    /// The seconds in which some slots were not served, and the highest share of such slots.
+    /// The seconds in which some slots were not served.
     pub unserved_seconds: f64,
+    /// The highest share of the slots that were not served.
     pub unserved_share: f64,
     /// Whether requests were held up, so that more may have failed than the figures show.
     #[serde(default)]
     pub(super) may_have_timeouts: bool,
     /// Whether some time of the incident has no samples.
     pub(super) has_gaps: bool,
-    /// Whether later polls must show what the last ones mean.
+    /// Whether later polls must show if the last polls had failures.
     pub(super) is_undecided: bool,
     /// The times in which polls showed nothing about the service.
     #[serde(default)]
@@ -293,7 +294,7 @@ impl Harm {
             let until = middle.plus(Duration::try_from_secs_f64(now.brief.seconds).unwrap_or_default());
             self.add_affected(Period { from, until: until.min(at) });
         } else if now.is_harmful() {
-            // Its errors may have ended at any time since the previous poll.
+            // The errors in this sample may have ended at any time since the previous poll.
             self.add_affected(Period { from, until: at.minus(interval / 2).max(middle) });
         } else if before.is_ongoing() || (before.is_harmful() && has_paused) {
             self.add_affected(Period { from, until: middle });

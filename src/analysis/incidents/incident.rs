@@ -18,12 +18,14 @@ use rce_cluster::model::finding::{Change, Severity};
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::MAX_POLL_INTERVALS;
 
-/// How long after its last finding a new one belongs to an incident: with an alert, and without.
+/// How long after the last finding of an incident a new finding still belongs to it, if the incident has had an alert.
 const RELAPSE: Duration = Duration::from_secs(300);
+/// The same time for an incident that has had no alert.
 const RELAPSE_BEFORE_ALERT: Duration = Duration::from_secs(60);
 
-/// How long before the first finding changes are listed, and how long after the last one events are.
+/// How long before the first finding the changes are listed.
 const TIME_BEFORE: Duration = Duration::from_secs(900);
+/// How long after the last finding the events are listed.
 const TIME_AFTER: Duration = Duration::from_secs(30);
 
 /// Number of changes before the start, of events and of absences that are kept.
@@ -31,7 +33,7 @@ pub(super) const MAX_CHANGES: usize = 15;
 pub(super) const MAX_EVENTS: usize = 60;
 const MAX_ABSENCES: usize = 10;
 
-/// Seconds of harm that are recorded without an alert: 15, although polls start slightly early or late.
+/// Seconds of harm from which an incident is recorded without an alert. It stands for 15, because polls start slightly early or late.
 const MIN_HARM_SECONDS: f64 = 14.5;
 
 /// The most urgent finding at the worst moment.
@@ -52,7 +54,7 @@ pub struct WorstMoment {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Title {
     pub(super) text: Box<str>,
-    /// What a finding must exceed to replace it.
+    /// The weight that a finding must exceed to replace this title.
     pub(super) weight: [u64; 4],
     #[serde(skip)]
     pub(super) extent: TitleExtent,
@@ -88,8 +90,9 @@ pub struct Incident {
     pub(crate) last_seen: MonotonicTime,
     /// The first poll without findings, or the last with one if the exporter has missed the end.
     pub ended_at: Option<MonotonicTime>,
-    /// Whether the exporter was polling at these times.
+    /// Whether the exporter was polling when the incident began.
     pub is_start_known: bool,
+    /// Whether the exporter was polling when the incident ended.
     pub is_end_known: bool,
     pub first_alert: Option<FirstAlert>,
     pub worst: WorstMoment,
@@ -100,18 +103,19 @@ pub struct Incident {
     pub changes: Vec<Change>,
     pub harm: Harm,
     pub(crate) chart: Chart,
-    /// The keys that shards have lost, and whether the exporter would have seen a loss.
+    /// The number of keys that shards have lost.
     pub(crate) lost_keys: u64,
+    /// Whether the exporter would have seen a loss of keys.
     pub(crate) are_keys_compared: bool,
-    /// Whether two primaries took writes for the same slots. Those of one of them are lost, and nothing counts them.
+    /// Whether two primaries took writes for the same slots. The writes of one of them are lost, and nothing counts these writes.
     pub(crate) had_split_brain: bool,
     /// The write commands that primaries are proven to have lost.
     #[serde(default)]
     pub lost_writes: u64,
-    /// The polls that first showed the losses which it counts.
+    /// The losses that this incident counts, each known by the poll that first showed it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) own_losses: Vec<MonotonicTime>,
-    /// Whether another incident counts a loss of its time.
+    /// Whether another incident counts a loss that happened during this one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_loss_elsewhere: bool,
     pub changes_before: Timeline,
@@ -127,7 +131,7 @@ pub struct Incident {
     pub(super) parts: BTreeMap<Box<str>, CheckPart>,
     /// The first poll in which no node replied, and the harm before it, until nodes reply again.
     unreachable: Option<(MonotonicTime, Box<Harm>)>,
-    /// The time up to which it has the events of the log.
+    /// The time up to which the events of the log were copied.
     pub(super) events_until: MonotonicTime,
 }
 
@@ -245,7 +249,8 @@ impl Incident {
         }
     }
 
-    /// Counts the failures that no other incident has. Unless it has recent findings, it waits whether a new incident takes them.
+    /// Counts the failures that no other incident has counted. An incident without recent findings first waits whether a new incident
+    /// takes them.
     pub(super) fn take_samples(&mut self, samples: &mut Samples, poll: &PollFacts<'_>) {
         let now = poll.view.polled_at;
         let may_hurt =
@@ -267,7 +272,7 @@ impl Incident {
 
         if let Some(failures) = &poll.failures {
             self.harm.compare_load(now, failures);
-            // Nothing shows to which incident a timeout belongs, so none that is open may deny it.
+            // Nothing shows to which incident a timeout belongs, so every open incident reports it as possible.
             if self.ended_at.is_none() {
                 self.harm.add_timeouts(failures.timeouts);
             }
@@ -356,7 +361,7 @@ impl Incident {
         }
     }
 
-    /// Adds the rest of a poll, when the failures of that poll are counted.
+    /// Updates the title, the steps, the events and the end of the incident. Call it after the failures of the poll are counted.
     pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let now = poll.view.polled_at;
         let own = self.select_own(findings);
@@ -378,7 +383,7 @@ impl Incident {
         }
     }
 
-    /// Whether what happens now belongs in its record.
+    /// Whether the events of this time belong in the record of the incident.
     pub(super) fn takes_events(&self, now: MonotonicTime) -> bool {
         let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
         self.is_current(now) || self.harm.is_ongoing() || has_just_ended
@@ -403,7 +408,7 @@ impl Incident {
         time.max(poll.interval * MAX_POLL_INTERVALS)
     }
 
-    /// Whether it has a finding now that is not old.
+    /// Whether the incident has an open finding that is not old.
     fn is_current(&self, now: MonotonicTime) -> bool {
         self.parts.values().any(|part| !part.open.is_empty() && part.is_young(now))
     }

@@ -20,20 +20,20 @@ const SAME_TIME: Duration = Duration::from_secs(45);
 /// What a finding has in common with an incident, from the weakest relation to the strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Relation {
-    /// Both are about nodes that have gone or returned at the same time.
+    /// The finding and the incident are about nodes that have gone or returned at the same time.
     Moment,
-    /// Both make requests fail now.
+    /// The finding and the incident both make requests fail now.
     Harm,
-    /// One follows from the other in the same shard, or it is a relapse.
+    /// One follows from the other in the same shard, or the finding is a relapse.
     Problem,
-    /// They are in the same group.
+    /// The finding is in the same group as a finding of the incident.
     Group,
-    /// The finding harms clients while the record counts failures. Those of one time cannot be divided between two records.
+    /// The finding harms clients while the incident counts failures. The failures of one time cannot be divided between two records.
     Overlap,
 }
 
 impl Incident {
-    /// How a new finding is related to it, if at all. `all` are the findings of the poll.
+    /// Finds how a new finding is related to this incident, if at all. `all` are the findings of the poll.
     pub(super) fn find_relation(
         &self,
         new: &UrgentFinding<'_>,
@@ -94,19 +94,19 @@ impl Incident {
         self.events.add(Entry { at, kind: "finding_closed".into(), check, text: text.into() }, MAX_EVENTS);
     }
 
-    /// Whether requests can fail because of its problems.
+    /// Whether requests can fail now because of the problems of this incident.
     pub(super) fn may_cause_failures(&self, poll: &PollFacts<'_>) -> bool {
         self.list_parts().any(|(check, part)| may_cause_failures(check, part, poll))
     }
 
-    /// Whether it has a new finding about nodes that are away, which does not report harm yet.
+    /// Whether the incident has a new finding about absent nodes, which does not report harm yet.
     pub(super) fn has_new_absence(&self, poll: &PollFacts<'_>) -> bool {
         let mut parts =
             self.list_parts().filter(|(check, _)| check.follows_absences() && !check.hurts_clients);
         parts.any(|(_, part)| is_now(part.find_last_change(), poll))
     }
 
-    /// Whether it had the finding of an alert when that was last seen.
+    /// Whether the incident had the finding of an alert at the time when that finding was last seen.
     pub(super) fn had_finding(&self, query: RecordQuery<'_>) -> bool {
         let part = self.parts.get(query.check).filter(|part| part.concerns(query.shard));
         part.is_some_and(|part| (part.seen.from..=part.seen.until).contains(&query.last_seen))
@@ -117,7 +117,8 @@ impl Incident {
     }
 }
 
-/// The first finding about a missing owner comes before any that reports its harm.
+/// Whether a new finding harms clients now. A finding about a missing owner counts, too, because it comes before any finding that
+/// reports the harm.
 fn is_harmful_now(new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
     let check = new.result.check;
     let shard = new.finding.subject.shard_in(poll.view);
@@ -185,7 +186,7 @@ pub(super) fn gather_groups(
     }
 }
 
-/// A missing node harms clients only while it goes or returns.
+/// Whether the findings of a check can make requests fail now. A missing node harms clients only while it goes or returns.
 fn may_cause_failures(check: &Check, part: &CheckPart, poll: &PollFacts<'_>) -> bool {
     let is_present = !part.open.is_empty() && check.hurts_clients;
     is_present || ((check.hurts_clients || check.follows_absences()) && is_now(part.find_last_change(), poll))

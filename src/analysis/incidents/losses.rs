@@ -68,7 +68,7 @@ impl Incident {
         !self.is_final && loss.seen_at >= self.started_at.minus(LOOKBACK)
     }
 
-    /// When the newest of its open findings about a loss began.
+    /// When the newest open finding about a loss began in this incident.
     fn find_last_loss_finding(&self) -> Option<MonotonicTime> {
         let parts = self.parts.iter().filter(|(code, _)| reports_losses(code));
         parts.flat_map(|(_, part)| &part.open).copied().max()

@@ -33,7 +33,7 @@ pub struct RequestSum {
     pub(super) most: f64,
     /// The errors that servers have counted.
     pub counted: f64,
-    /// Those of them that may belong to the same request as another one.
+    /// The errors in `counted` that may belong to the same request as another error.
     #[serde(default)]
     pub(crate) repeats: f64,
     /// The commands that applications would have sent at the rate before the fault, where the sum is estimated.
@@ -103,8 +103,8 @@ impl RequestSum {
         self.most += before.most.max(after.most) * seconds;
     }
 
-    /// Widens the limits, because applications may have sent so many more commands than were assumed, or fewer if that is negative.
-    /// That replaces the widening since the last failures: the load can be unusual while clients return.
+    /// Widens the limits, because applications may have sent `difference` more commands than were assumed, or fewer if it is
+    /// negative. This replaces an earlier widening since the last failures, because the load can be unusual while clients return.
     pub(super) fn widen(&mut self, difference: f64) {
         let [least, likely, most] = self.widening.take().unwrap_or_default();
         let plain = [self.least - least, self.likely - likely, self.most - most];

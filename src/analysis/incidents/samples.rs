@@ -13,18 +13,18 @@ use rce_trackers::slots::MAX_GAP_AGE;
 /// How long a finding may follow the first failure. It covers the node timeout, and the window in which errors are judged.
 pub(super) const LOOKBACK: Duration = Duration::from_secs(45);
 
-/// Number of older samples that are kept.
+/// Number of samples that are kept beyond the recent ones, because they have failures or are next to such a sample.
 const MAX_OLDER: usize = 120;
 
 /// The failures in one poll.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Sample {
     pub(super) at: MonotonicTime,
-    /// `None` if the poll shows nothing about them.
+    /// The failures; `None` if the poll shows nothing about them.
     pub(super) failures: Option<ClientFailures>,
     /// Whether an incident has counted them.
     pub(super) is_taken: bool,
-    /// Whether the samples before it were removed because they had no failures.
+    /// Whether the samples before this one were removed because they had no failures.
     #[serde(default)]
     pub(super) follows_quiet_time: bool,
 }
@@ -38,8 +38,10 @@ impl Sample {
         self.failures.is_some_and(|failures| failures.is_harmful() || failures.brief.slots > 0)
     }
 
-    /// Decides about its doubtful failures by a later poll, unless that is in doubt, too. The peers of an owner notice within
-    /// `max_silence` that it serves nobody. So an earlier silence was that of the exporter's own path.
+    /// Decides whether the doubtful failures of this sample were real, from a `later` sample that is not in doubt itself.
+    ///
+    /// The peers of an owner notice within `max_silence` that it serves nobody. If they notice only after that time, the silence in
+    /// this sample was that of the exporter's own path.
     fn decide(&mut self, later: &Self, max_silence: Duration) {
         let age = later.at.duration_since(self.at);
         match (&mut self.failures, &later.failures) {

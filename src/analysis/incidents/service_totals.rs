@@ -79,7 +79,7 @@ impl ServiceTotals {
             }
         };
 
-        // A stall of all nodes proves time that no poll has observed.
+        // A stall of all nodes shows afterwards what happened in a time that no poll has observed.
         let observed = failures.brief.unserved.iter().sum::<f64>().clamp(0.0, self.unobserved);
         self.unobserved = 0.0;
 

@@ -20,8 +20,8 @@ fn has_grown(before: &TitleExtent, now: &TitleExtent) -> bool {
 }
 
 impl Incident {
-    /// Takes the title of a problem that weighs more than those before it. Of the problems with an alert, a P1 weighs most, then a
-    /// split brain, and then the largest group. Until an alert is due, the problem weighs most that has lasted longest.
+    /// Takes the title from a problem that weighs more than the earlier problems. Among the problems with an alert, a P1 weighs most,
+    /// then a split brain, and then the largest group. Until an alert is due, the problem that has lasted longest weighs most.
     pub(super) fn update_title(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         if own.is_empty() {
             return;
@@ -68,7 +68,8 @@ impl Incident {
         self.title = Some(Title { text: shorten(&text), weight, extent });
     }
 
-    /// Takes the changes of the finding of the worst moment. Until that has any, those of the most urgent other one count.
+    /// Takes the changes from the finding of the worst moment. Until that finding has changes, they come from the most urgent other
+    /// finding.
     pub(super) fn update_changes(&mut self, own: &[UrgentFinding<'_>]) {
         let with_changes = own.iter().filter(|urgent| !urgent.finding.changes.is_empty());
         let worst = with_changes

@@ -18,7 +18,7 @@ const MAX_START_TIME: Duration = Duration::from_secs(60);
 /// Polls in a row in which no node could be reached.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Unreached {
-    /// The time that they stand for.
+    /// The time that these polls stand for.
     period: Period,
     first_poll: MonotonicTime,
     last_blind_poll: Option<MonotonicTime>,
@@ -77,7 +77,7 @@ impl OutageProof {
 }
 
 impl Unreached {
-    /// The outage that the first poll with replies proves. That poll itself stands for the time from `counted_from` on.
+    /// Returns the outage if the first poll with replies proves one. That poll itself stands for the time from `counted_from` on.
     fn prove(self, poll: &PollFacts<'_>, counted_from: MonotonicTime) -> Option<TotalOutage> {
         let view = poll.view;
         let uptime = view.members.iter().filter_map(|it| it.snapshot_with_info()?.uptime_seconds()).max()?;

@@ -41,7 +41,8 @@ pub fn name_nodes_in_plan(mut plan: RestartPlan, view: &ClusterView, reader: Rea
     plan
 }
 
-/// The handovers of an answer for a person who has no shell; empty if its own commands are enough. These stay, because hooks read them.
+/// Lists the handover commands of an answer for a person who has no shell. The list is empty if the answer's own commands are enough.
+/// Those commands stay in the answer, because hooks read them.
 pub fn list_named_handovers(answer: &StopAnswer, view: &ClusterView) -> Vec<String> {
     if !needs_names(view, Reader::Person) {
         return Vec::new();
@@ -57,7 +58,8 @@ fn write_handover(handover: &Handover, view: &ClusterView, reader: Reader) -> St
     )
 }
 
-/// The name of its pod, if that selects no other node; else the beginning of its id. A pod without a volume returns with a new id.
+/// Names a node by its pod, if that selects no other node, or else by the beginning of its id. The pod is preferred, because a pod
+/// without a volume returns with a new id.
 fn write_name(view: &ClusterView, member: &Member) -> String {
     let pod = view.pod_of(member).map(|pod| pod.name.to_owned());
     let names = NodeNames { nodes: Vec::from_iter(pod.clone()), zones: Vec::new() };

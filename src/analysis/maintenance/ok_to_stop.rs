@@ -130,7 +130,7 @@ pub struct StopSimulation<'a> {
     shards: Shards,
     /// Members that a plan has restarted: they have all data of their primary again.
     restarted: BTreeSet<usize>,
-    /// Reasons and gaps that hold for every node, because of the present state of the cluster.
+    /// The reasons and the unknown facts that hold for every node, because of the present state of the cluster.
     present: StopAnswer,
     /// The votes of the primaries that work.
     votes: Votes,
@@ -177,7 +177,7 @@ impl<'a> StopSimulation<'a> {
         answer
     }
 
-    /// Why the replicas of those of these members that own slots would serve worse.
+    /// Finds why the replicas would serve worse than their primaries, for the primaries among these members.
     fn find_weaknesses(&self, members: &[usize]) -> Vec<Reason> {
         let mut risks = Vec::new();
         for shard in self.shards.of_members(members).iter().filter(|shard| members.contains(&shard.primary)) {

@@ -24,11 +24,11 @@ pub enum RestartStep {
 /// A node in a step.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RestartedNode {
-    /// Its label.
+    /// The label of the node.
     pub node: Arc<str>,
-    /// Whether it replies now. If not, it may just be starting.
+    /// Whether the node replies now. If not, it may just be starting.
     pub is_up: bool,
-    /// The shell command that waits until it has started and has all data. It fails at a time limit.
+    /// The shell command that waits until the node has started and has all data. The command fails at a time limit.
     pub wait_command: String,
 }
 
@@ -121,7 +121,7 @@ fn describe_restart(simulation: &StopSimulation<'_>, index: usize) -> RestartedN
     let member = simulation.member(index);
     let primary = simulation.primary_of(index);
     let mut test = if primary == Some(index) { STATE_OK } else { LINK_UP }.to_owned();
-    // The process that runs now would pass the test, too.
+    // The test also demands a new run id, because the process that runs now would pass it, too.
     if let Some(run_id) = find_run_id(member) {
         test = format!(r#""$@" INFO server | grep ^run_id | grep -qv {run_id} && {test}"#);
     }

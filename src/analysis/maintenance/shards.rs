@@ -10,7 +10,7 @@ use rce_cluster::model::slots::SlotSet;
 pub(super) struct ShardRoles {
     /// Owner of the slots.
     pub(super) primary: usize,
-    /// Its replicas.
+    /// The replicas of the primary.
     pub(super) replicas: Vec<usize>,
     /// The slots; none if the primary was just added, or has lost them in a failover.
     pub(super) slots: SlotSet,

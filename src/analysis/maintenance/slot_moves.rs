@@ -118,9 +118,9 @@ impl std::iter::Sum for Load {
 /// A primary with its slots.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeLoad {
-    /// Its id.
+    /// The id of the primary.
     pub id: NodeId,
-    /// Its label.
+    /// The label of the primary.
     pub label: Arc<str>,
     /// Load of each of its slots.
     pub slots: BTreeMap<u16, Load>,
@@ -144,7 +144,7 @@ pub struct Move {
     pub target: usize,
     /// The slots.
     pub slots: SlotSet,
-    /// Their load.
+    /// The load of the slots.
     pub load: Load,
 }
 

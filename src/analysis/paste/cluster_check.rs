@@ -19,7 +19,7 @@ pub(super) struct CheckedNode {
     id: String,
     pub(super) address: Address,
     is_primary: bool,
-    /// `None` if the text does not show them.
+    /// The slots that the node claims; `None` if the text does not show them.
     slots: Option<SlotSet>,
     /// The number of its replicas that redis-cli has reached.
     replicas: usize,
@@ -30,16 +30,17 @@ pub(super) struct CheckedNode {
 /// The output of one run.
 pub(super) struct Report {
     pub(super) lines: Lines,
-    /// The first is the node that redis-cli was given, with the address in that argument.
+    /// The nodes that redis-cli has reached. The first one is the node that redis-cli was given, and has the address in that
+    /// argument.
     pub(super) nodes: Vec<CheckedNode>,
     unreachable: Vec<Address>,
     /// The replicas whose primary redis-cli does not know.
     orphans: Vec<Address>,
     has_start: bool,
-    /// Whether its command or a gap shows that lines are missing.
+    /// Whether the command line or a gap shows that lines of the report are missing.
     pub(super) is_partial: bool,
     do_nodes_agree: Option<bool>,
-    /// The open slots by whether they are imported, and by node.
+    /// The open slots of each node. The flag in the key is true for slots that the node imports.
     open_on_nodes: BTreeMap<(bool, Address), SlotSet>,
     /// All open slots; `None` if the report names none. The set is empty if their list is damaged.
     open: Option<SlotSet>,
@@ -77,11 +78,12 @@ impl Report {
     }
 
     pub(super) fn add(&mut self, statement: Statement) {
-        // Each of the lines about a node stands only once. A second one is about a node whose own line is missing.
+        // Each kind of line stands only once for a node. A second one is about another node, whose first line is missing.
         match (statement, self.nodes.last_mut()) {
             (Statement::Start, _) => self.has_start = true,
             (Statement::Node { id, address, is_primary }, _) => {
-                // A script has waited for it. People replace all hosts by the same text.
+                // A node that was unreachable earlier and replies now is one for which a script has waited. Masked addresses prove
+                // nothing, because people replace all hosts by the same text.
                 let is_masked =
                     address.host.parse::<std::net::IpAddr>().is_err() && !address.host.contains('.');
                 self.unreachable.retain(|earlier| is_masked || *earlier != address);
@@ -127,18 +129,18 @@ impl Report {
         self.orphans.extend(other.orphans);
     }
 
-    /// Whether it has more than lines that other commands print, too, such as `Could not connect`.
+    /// Whether the lines are really a report. Lines that other commands print, too, such as `Could not connect`, are not enough.
     pub(super) fn is_report(&self) -> bool {
         let has_result = self.do_nodes_agree.is_some() || self.open.is_some() || self.is_covered.is_some();
         has_result || self.nodes.iter().any(|node| node.slots.is_some())
     }
 
-    /// The number of nodes that it names, with repetitions.
+    /// The number of nodes that the report names, with repetitions.
     pub(super) fn count_nodes(&self) -> usize {
         (self.nodes.len() + self.unreachable.len()).max(self.open_on_nodes.len())
     }
 
-    /// Whether it has the whole list of nodes, with the slots of each primary.
+    /// Whether the report has the whole list of nodes, with the slots of each primary.
     fn has_all_nodes(&self) -> bool {
         let has_slots = self.nodes.iter().all(|node| !node.is_primary || node.slots.is_some());
         self.has_start
@@ -165,7 +167,7 @@ impl Report {
         }
     }
 
-    /// Whether both have a whole list of at least three nodes, and none in common.
+    /// Whether both reports have a whole list of at least three nodes, and no node in common.
     fn is_of_other_cluster(&self, other: &Self) -> bool {
         let ids: BTreeSet<&str> = self.nodes.iter().map(|node| &*node.id).collect();
         [self, other].iter().all(|report| report.has_all_nodes() && report.nodes.len() > 2)

@@ -41,7 +41,7 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     let state = node.cluster_field("cluster_state");
     let [assigned, ok, suspected, failed] =
         ["assigned", "ok", "pfail", "fail"].map(|name| node.cluster_number(&format!("cluster_slots_{name}")));
-    // A text that ends in this number has no `cluster_slots_ok`.
+    // Without `cluster_slots_ok`, which follows it, the text may be cut off within the number of assigned slots.
     let assigned = assigned.filter(|assigned| ok.is_some() || *assigned == 0);
     let unassigned = assigned.map_or(0, |assigned| u32::from(SLOT_COUNT).saturating_sub(assigned));
     let suspected = suspected.unwrap_or(0);

@@ -13,7 +13,7 @@ pub(super) enum Certainty {
     Confirmed,
     /// Nothing shows whether something is missing.
     Unconfirmed,
-    /// Something is missing; the text says what shows that.
+    /// Something is missing. The string explains what shows that.
     Incomplete(String),
 }
 
@@ -26,9 +26,9 @@ impl Certainty {
 /// The completeness of a node table, or of the worst of several.
 #[derive(Clone, Default)]
 pub(super) struct Completeness {
-    /// Whether it has all of its rows.
+    /// Whether the table has all of its rows.
     pub(super) rows: Certainty,
-    /// Whether it has all rows and columns with slots. It does if all 16384 slots are in it.
+    /// Whether the table has all rows and columns with slots. That is certain if all 16384 slots are in it.
     pub(super) slots: Certainty,
 }
 
@@ -89,7 +89,7 @@ impl Completeness {
 struct OtherReplies {
     /// The fewest nodes that a CLUSTER INFO without a table counts.
     known_nodes: Option<u32>,
-    /// Whether such a CLUSTER INFO counts all slots.
+    /// Whether a CLUSTER INFO without a table counts all slots.
     has_all_slots: bool,
     /// The number of tables with a single row.
     single_rows: usize,

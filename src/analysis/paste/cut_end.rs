@@ -27,7 +27,8 @@ impl CutEnd {
         Some(Self { line_number: text.lines().count(), line: clean_line(text.lines().next_back()?) })
     }
 
-    /// What is certain of the value of a field in this line: `keys=5` of `keys=5,expires=1`, and nothing of a single number at the end.
+    /// Returns the part of a field's value that is certainly not cut off. If the text ends in the value, that is `keys=5` of
+    /// `keys=5,expires=1`, and `None` for a single number.
     pub(super) fn keep_whole_part<'a>(&self, key: &str, value: &'a str) -> Option<&'a str> {
         let before_value = self.line.strip_suffix(value.trim_end_matches('.'));
         let is_last =
@@ -39,7 +40,8 @@ impl CutEnd {
         value.rsplit_once(',').map(|(whole, _)| whole)
     }
 
-    /// Whether the text ends in slots of this row that may have had more digits, as `0-546` may and `0-5460` may not.
+    /// Whether the text ends in slots of this row that may have had more digits. For example, `0-546` may be cut off, and `0-5460`
+    /// cannot be.
     pub(super) fn may_shorten_slots(&self, row: &str) -> bool {
         let slots = row.rsplit(' ').next().unwrap_or_default();
         if !self.line.ends_with(slots) {

@@ -26,7 +26,7 @@ pub(super) struct TableResults {
     pub(super) completeness: Completeness,
 }
 
-/// The state of a check as far as the texts support it. `of_all_nodes` is its result with every INFO.
+/// Restricts the state of a check to what the texts support. `of_all_nodes` is the result of the check with every INFO.
 pub(super) fn restrict(
     of_all_nodes: &CheckResult,
     all_tables: &TableResults,
@@ -139,7 +139,8 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
     state
 }
 
-/// Slots of a failed owner are uncovered, whatever else is missing. The suspicion of single nodes is not enough.
+/// Restricts the findings about uncovered slots to what the texts prove. The slots of a failed owner are uncovered, whatever the
+/// texts lack. An owner that single nodes flag as PFAIL proves nothing.
 fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &Certainty) -> CheckState {
     let CheckState::Firing(findings) = state else { return add_doubt(state, certainty) };
 

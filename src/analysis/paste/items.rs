@@ -46,7 +46,7 @@ pub(super) enum Item {
     EndOfTable,
     /// A field of INFO or CLUSTER INFO, with its key and value.
     Field(String, String),
-    /// The same, followed by several words: a field with a remark, or a sentence that quotes a field.
+    /// A field that several words follow: a field with a remark, or a sentence that quotes a field.
     FieldInSentence(String, String),
     /// The heading of a section of INFO.
     Section(&'static str),
@@ -87,7 +87,7 @@ fn scan_lines<'t>(
 
 struct Scanner<F> {
     add: F,
-    /// `None` while they are being found. No line of mere numbers continues a row then.
+    /// The slots of the rows; `None` in the pass that finds them. In that pass, no line of mere numbers continues a row.
     owners: Option<SlotOwners>,
     /// Whether `add` wants no more items.
     is_ended: bool,

@@ -19,11 +19,11 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 /// A node of which the texts contain replies.
 pub(super) struct PastedNode {
     pub(super) parts: Vec<Part>,
-    /// Its parts, parsed.
+    /// The parsed parts of the node.
     pub(super) snapshot: NodeSnapshot,
-    /// Whether it is in a node table.
+    /// Whether the node is in a node table.
     pub(super) is_listed: bool,
-    /// Whether the texts show its address.
+    /// Whether the texts show the address of the node.
     is_known: bool,
 }
 
@@ -54,11 +54,11 @@ impl PastedNode {
 /// What identifies a node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Identity {
-    /// Its id: it is in a node table.
+    /// The id of a node that is in a node table.
     Id(String),
     /// The address in a prompt, which is in no node table.
     Address(Address),
-    /// Nothing but the position of its replies.
+    /// Only the position of the node's replies in the texts.
     Unknown(usize),
 }
 

@@ -73,7 +73,7 @@ impl fmt::Display for Refusal {
 struct Line {
     number: usize,
     text: String,
-    /// Whether the text ends in it, without a line end.
+    /// Whether the text ends in this line, without a line end.
     is_unfinished: bool,
 }
 
@@ -208,7 +208,7 @@ impl Checker {
         faults
     }
 
-    /// Adds this fault for all lines up to the `last`, unless one of them has the flag `myself`.
+    /// Adds this fault for the lines from the first to `last`, unless one of them has the flag `myself`.
     fn require_own_row(&mut self, fault: Fault, last: usize) {
         if !self.has_own_row {
             self.add_refusal(1, last, fault, false);

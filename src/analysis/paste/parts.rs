@@ -9,7 +9,7 @@ use rce_cluster::model::address::Address;
 /// The key of the entry of a node table whose value is the id of the row flagged `myself`.
 pub(super) const MYSELF: &str = "myself";
 
-/// How keys begin that show that some fields are a reply, and not a configuration or a log.
+/// The beginnings of keys which show that some fields are a reply, and not a configuration or a log.
 const SIGNS_OF_A_REPLY: [&str; 12] = [
     "# ",
     "cluster_state",
@@ -52,7 +52,7 @@ impl fmt::Display for Lines {
 pub enum ReplyKind {
     /// The reply to CLUSTER NODES.
     ClusterNodes,
-    /// The same table as a node has saved it.
+    /// A node table as a node has saved it in its `nodes.conf`.
     NodesConf,
     /// The reply to CLUSTER INFO.
     ClusterInfo,
@@ -82,11 +82,11 @@ impl ReplyKind {
 /// Why lines were not used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipReason {
-    /// They are no part of a reply.
+    /// The lines are no part of a reply.
     NotRecognised,
-    /// They resemble rows of a node table.
+    /// The lines resemble rows of a node table.
     DamagedRow,
-    /// They mark that something was left out.
+    /// The lines mark that something was left out.
     Omission,
     /// The text ends in a value that may have been longer.
     MayBeCutOff,
@@ -97,9 +97,9 @@ pub enum SkipReason {
 /// Lines that were not used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Skipped {
-    /// Which lines.
+    /// The skipped lines.
     pub lines: Lines,
-    /// Why.
+    /// Why the lines were skipped.
     pub reason: SkipReason,
 }
 
@@ -113,14 +113,14 @@ pub(super) struct Part {
     pub(super) address: Option<Address>,
     /// Whether the command prints only a part of the reply.
     pub(super) is_filtered: bool,
-    /// Whether a damaged row or an omission stands in it or next to it.
+    /// Whether a damaged row or an omission stands in the part or next to it.
     pub(super) has_gap: bool,
     /// Rows by node id, values by key, and empty texts by section heading. No reply has a key twice.
     pub(super) entries: BTreeMap<String, String>,
 }
 
 impl Part {
-    /// Whether both can be pieces of one reply.
+    /// Whether this part and the `other` one can be pieces of one reply.
     pub(super) fn can_join(&self, other: &Self) -> bool {
         self.kind == other.kind && other.entries.keys().all(|key| !self.entries.contains_key(key))
     }
@@ -143,12 +143,12 @@ impl Part {
             .map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
-    /// Whether its command or a gap shows that lines are missing.
+    /// Whether the command line or a gap shows that lines of the part are missing.
     pub(super) fn is_partial(&self) -> bool {
         self.is_filtered || self.has_gap
     }
 
-    /// Whether it is a reply, and no configuration or log with similar lines.
+    /// Whether the part is a reply, and not a configuration or a log with similar lines.
     pub(super) fn is_reply(&self) -> bool {
         self.kind.is_table()
             || self.entries.keys().any(|key| SIGNS_OF_A_REPLY.iter().any(|sign| key.starts_with(sign)))

@@ -8,7 +8,7 @@ use rce_cluster::model::slots::SLOT_COUNT;
 use rce_diagnosis::checks::failover::find_too_few_voters;
 use rce_diagnosis::checks::{CheckResult, TOO_FEW_PRIMARIES};
 
-/// Decides whether there are too few, unless a node table has.
+/// Decides whether there are too few voting primaries, unless a node table has already decided that.
 pub(super) fn add_result(
     results: &mut [CheckResult],
     nodes: &[PastedNode],

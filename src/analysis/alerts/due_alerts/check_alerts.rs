@@ -23,7 +23,8 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult};
 use rce_trackers::SHORT_ABSENCE;
 
-/// When a P1 becomes due, it does for all shards that had the problem within this time, so that there is one notification.
+/// When a P1 alert becomes due, it becomes due for all shards that had the problem within this time. They then share one
+/// notification.
 const RECENT: Duration = Duration::from_secs(30);
 
 /// How long an alert that has ended is reported as ended.
@@ -119,23 +120,23 @@ pub(super) struct DueAlert {
     /// until this process has seen its problem.
     #[serde(skip)]
     pub(super) is_confirmed: bool,
-    /// Whether all its findings so far have reported planned work. It never becomes true again: a new label would resolve the
-    /// notification of an alert that goes on.
+    /// Whether all findings of the alert so far have reported planned work. Once false, it stays false, because a new label would
+    /// resolve the notification of an alert that goes on.
     #[serde(default)]
     pub(super) is_planned: bool,
-    /// Whether another alert has inhibited it in every poll, so that nobody waits for its end.
+    /// Whether another alert has inhibited this alert in every poll, so that nobody waits for its end.
     #[serde(default)]
     pub(super) was_always_inhibited: bool,
-    /// Until when it stays due because of an alert that inhibits it.
+    /// Until when this alert stays due because another alert inhibits it.
     #[serde(skip)]
     pub(super) kept_until: Option<MonotonicTime>,
-    /// When it must end at the latest, because it would mute another problem, or would outlast its cause.
+    /// When this alert must end at the latest, because it would mute another problem, or would outlast its cause.
     #[serde(skip)]
     pub(super) ends_by: Option<MonotonicTime>,
-    /// Since when no alert has inhibited it, apart from those that only repeat their end.
+    /// Since when no alert has inhibited this one. Alerts that only repeat their end do not count.
     #[serde(skip)]
     pub(super) uninhibited_since: Option<MonotonicTime>,
-    /// Whether it has ended before, and is due again only so that its end is sent.
+    /// Whether the alert has ended before, and is due again only so that its end is sent.
     #[serde(skip)]
     pub(super) repeats_end: bool,
 }
@@ -156,7 +157,7 @@ impl DueAlert {
         }
     }
 
-    /// Whether its problem is so long ago that it would usually end.
+    /// Whether the problem was last seen so long ago that the alert would usually end.
     pub(super) fn is_past(&self, check: &Check, now: MonotonicTime) -> bool {
         self.last_seen != now && now.duration_since(self.last_seen) > time_after_end(check)
     }
@@ -189,7 +190,8 @@ impl CheckAlerts {
         }
     }
 
-    /// Adds a poll with an unknown result. After many of them, the alerts are forgotten, and the next one needs its hold.
+    /// Adds a poll with an unknown result. After a long time of such polls, the alerts are forgotten, and a new alert needs its whole
+    /// hold.
     pub(super) fn add_unknown(&mut self, hold: Hold, now: MonotonicTime) {
         self.is_unknown = true;
         self.held_back.clear();
@@ -253,7 +255,7 @@ impl CheckAlerts {
         self.has_ended_while_unknown = false;
     }
 
-    /// Starts and continues alerts. One that is due needs no second hold when its problem returns.
+    /// Starts and continues alerts. An alert that is due needs no second hold when its problem returns.
     pub(super) fn decide(
         &mut self,
         result: &CheckResult,
@@ -274,7 +276,7 @@ impl CheckAlerts {
                 _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
                 // While a cluster recovers, its problem can move for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(hold) => false,
-                // The same holds for a shard that recovers later than the rest of the cluster.
+                // Nor must a shard page again if it recovers later than the rest of the cluster.
                 Severity::P1 if is_cluster_due && !times.have_lasted(hold) => false,
                 Severity::P1 => self.anywhere.have_lasted(hold) && now.duration_since(last_seen) <= RECENT,
                 _ if self.held_back.contains_key(place) => false,
@@ -325,14 +327,14 @@ impl CheckAlerts {
         });
         self.pending_ends.retain(|(severity, _), _| *severity == result.severity);
 
-        // These ends must be reported, and any 0 also ends the forgotten alerts.
+        // The ends of these alerts must be reported as 0, and any 0 of the check also ends its forgotten alerts.
         if self.due.len() < count {
             self.end_forgotten_alerts();
         }
     }
 
-    /// Ends the alerts of a check with an unknown result if all of them must end. Their problems were seen to end before. While one
-    /// alert may go on, none ends, because the rules would take any 0 for its end, too.
+    /// Ends the alerts of a check with an unknown result, if all of them must end. Their problems were seen to end earlier. If one
+    /// alert may go on, none ends, because the rules would take any 0 as the end of that alert, too.
     pub(super) fn end_while_unknown(&mut self, now: MonotonicTime) {
         if self.due.is_empty() || !self.due.values().all(|due| due.must_end(now)) {
             return;

@@ -81,7 +81,8 @@ fn was_sent(tracked: &CheckAlerts, key: &AlertKey, now: MonotonicTime) -> bool {
     since.is_some_and(|since| now.duration_since(since) >= DELIVERY_TIME)
 }
 
-/// The time from which none of its inhibitors explains a problem; `None` if one of them does so without a limit.
+/// Finds the time from which none of the `inhibitors` explains the problem of an alert. Returns `None` if one of them explains it
+/// without a limit.
 fn find_time_to_send(
     check: &Check,
     tracked: &CheckAlerts,
@@ -99,7 +100,7 @@ fn find_time_to_send(
     let mut latest = None;
     for inhibitor in inhibitors {
         let mut end = inhibitor.find_end_of_explanation(symptom, now)?;
-        // A ticket can wait for the usual end, which keeps a problem that returns from paging twice.
+        // A P3 alert can wait for the usual end of its inhibitor. That end keeps a problem that returns from paging twice.
         if *severity == Severity::P3 {
             end = end.max(inhibitor.usual_end);
         }
@@ -108,7 +109,8 @@ fn find_time_to_send(
     latest
 }
 
-/// Lets an alert end by this time. If its finding about past events is still open, the alert first gets the time to tell its end.
+/// Lets an alert end by the time `end`. If its finding about past events is still open, the alert first gets the time to report that
+/// they are over.
 fn set_end(tracked: &mut CheckAlerts, key: &AlertKey, mut end: MonotonicTime, now: MonotonicTime) {
     let Some(due) = tracked.due.get_mut(key) else { return };
 

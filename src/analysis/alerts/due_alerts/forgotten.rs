@@ -14,7 +14,7 @@ use rce_diagnosis::checks::{Check, MAX_INHERITED_AGE, list_causes_first, list_in
 /// The time in which an exporter finds the problems that began before its start.
 const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);
 
-/// How much earlier than its cause a check reports its first 0. The rules wait for up to a minute before they believe it.
+/// How long before the end of its cause a check reports its first 0. The rules wait for up to a minute before they accept that 0.
 const TIME_BEFORE_CAUSE: Duration = Duration::from_secs(75);
 
 /// Decides which checks report no 0 in this poll. The `unexplained` checks have an alert that must be sent.
@@ -54,7 +54,7 @@ fn may_go_on(checks: &AlertsByCheck, check: &'static Check, now: MonotonicTime) 
     inhibitors.any(|inhibitor| inhibitor.ends_at > now.plus(TIME_BEFORE_CAUSE))
 }
 
-/// Whether a check was clear after this time, so that its alerts are newer.
+/// Whether a check was clear after this time, so that its present alerts have begun later.
 fn has_begun_after(checks: &AlertsByCheck, check: &Check, time: MonotonicTime) -> bool {
     let Some(tracked) = checks.get(check.code) else { return false };
     !tracked.keeps_forgotten && tracked.clear_at.is_some_and(|at| at > time)

@@ -51,7 +51,7 @@ pub(super) fn list_places(
             continue;
         }
 
-        // The configuration asks for this alert sooner.
+        // An alert does not wait if the configuration asks for it sooner: as a P1, or with a shorter hold.
         if result.severity == Severity::P1 || result.hold < result.check.hold {
             continue;
         }
@@ -129,7 +129,7 @@ fn is_reported_by(
     false
 }
 
-/// Whether no cause of an alert is due yet, and one completes its hold by this time.
+/// Whether no cause of the `target` alert is due yet, and some cause completes its hold by the `deadline`.
 fn is_cause_due_by(
     checks: &AlertsByCheck,
     target: AlertLabels<'_>,
@@ -176,7 +176,8 @@ fn list_shards_dead_at_start<'a>(tracked: &CheckAlerts, view: &'a ClusterView) -
     shards
 }
 
-/// Whether the rules may rename the shard of a cause, but not that of this alert. The cause would not inhibit the alert then.
+/// Whether the rules may rename the shard of a cause, but not the shard of the `target` alert. The cause would then not inhibit that
+/// alert.
 fn may_escape_inhibition(checks: &AlertsByCheck, target: AlertLabels<'_>) -> bool {
     if target.check.alerting.follows_shard_alias {
         return false;

@@ -11,17 +11,17 @@ use rce_trackers::SHORT_ABSENCE;
 pub(super) struct Inhibitor {
     pub(super) check: &'static Check,
     pub(super) key: AlertKey,
-    /// When it ends if no further poll shows its problem, and if no other alert changes that.
+    /// When the alert ends if no further poll shows its problem, and if no other alert changes that time.
     pub(super) usual_end: MonotonicTime,
-    /// When it ends if no further poll shows its problem.
+    /// When the alert ends if no further poll shows its problem, with the changes by other alerts.
     pub(super) ends_at: MonotonicTime,
     /// When its problem was last there; `None` unless a poll has shown that the problem is over.
     pub(super) over_since: Option<MonotonicTime>,
-    /// Whether this poll has a finding for it.
+    /// Whether this poll has a finding for the alert.
     pub(super) has_finding: bool,
-    /// Whether it is due only so that its end is sent.
+    /// Whether the alert is due only so that its end is sent.
     pub(super) repeats_end: bool,
-    /// Whether it fires whatever other exporters report.
+    /// Whether the alert fires whatever other exporters report.
     pub(super) is_certain: bool,
 }
 

@@ -60,7 +60,7 @@ fn keep_alert(check: &Check, due: &mut DueAlert, inhibitors: &[Inhibitor], now: 
         }
     }
 
-    // Under an inhibitor that may not fire, the alert is not reported as due. Another exporter can then end it.
+    // If no inhibitor is certain to fire, a kept alert is not reported as due. Another exporter can then end it.
     if due.kept_until.is_some() && due.is_past(check, now) {
         due.is_confirmed = is_certain;
     }

@@ -20,7 +20,7 @@ pub(super) struct Places<'a> {
     pub(super) observed: BTreeSet<AlertPlace>,
 }
 
-/// Returns the first finding of each place, or the one that guards the last copy of some keys.
+/// Chooses one finding for each place: the first one, unless another one guards the last copy of some keys.
 pub(super) fn group_by_place<'a>(
     result: &'a CheckResult,
     carried: &CarriedFindings,

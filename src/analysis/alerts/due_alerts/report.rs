@@ -15,7 +15,8 @@ use rce_diagnosis::checks::{Check, CheckResult};
 /// How long an ended alert keeps its text. A ruler with `query_offset` evaluates the past, but reads the texts of the present.
 const TEXT_AFTER_END: Duration = Duration::from_secs(180);
 
-/// For how long the text of a kept alert is renewed before the alert ends. Each earlier change would be a series that nobody reads.
+/// The text of a kept alert is renewed only within this time before the alert ends. Each earlier change would be a series that nobody
+/// reads.
 const RENEWED_BEFORE_END: Duration = Duration::from_secs(55);
 
 impl CheckAlerts {

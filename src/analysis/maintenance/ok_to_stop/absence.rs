@@ -77,7 +77,7 @@ impl StopSimulation<'_> {
         }
     }
 
-    /// A node that may have the last copy of some keys must go on running.
+    /// Adds a reason against stopping each node that may have the last copy of some keys.
     pub(super) fn evaluate_last_copies(&self, stopped: &BTreeSet<usize>, answer: &mut StopAnswer) {
         for index in stopped {
             let member = &self.context.view.members[*index];
@@ -147,7 +147,8 @@ impl StopSimulation<'_> {
         Reason { code: "owner_lost", content }
     }
 
-    /// `min-replicas-to-write`: with fewer connected replicas, a primary refuses writes.
+    /// Returns the reason if a primary would refuse writes with only so many connected `replicas`, because of
+    /// `min-replicas-to-write`.
     fn writes_refused(&self, primary: &Member, replicas: usize) -> Option<Reason> {
         let wanted = primary.snapshot.as_ref()?.required_replicas()? as usize;
         let summary = format!(
@@ -222,8 +223,8 @@ impl StopSimulation<'_> {
         }
     }
 
-    /// A replica for each stopped primary that can take over its slots without an error; none if there is a primary without
-    /// one.
+    /// Finds for each stopped primary a replica that can take over its slots without an error. The list is empty if one primary has
+    /// no such replica.
     pub(super) fn find_handovers(&self, shards: &[ShardRoles], stopped: &BTreeSet<usize>) -> Vec<Handover> {
         let handovers = find_stopped_owners(shards, stopped).map(|shard| self.find_handover(shard, stopped));
         handovers.collect::<Option<_>>().unwrap_or_default()
@@ -253,7 +254,8 @@ impl StopSimulation<'_> {
         })
     }
 
-    /// Whether a replica may get a handover. One that the plan has restarted has caught up. Migrations are a reason of their own.
+    /// Whether a replica may get a handover. A replica that the plan has restarted counts as caught up. Migrations are not tested
+    /// here, because they are a reason of their own.
     fn can_take_over(&self, replica: usize) -> bool {
         let view = self.context.view;
         let member = self.member(replica);

@@ -3,7 +3,7 @@
 use super::{Measure, MovePlan};
 
 impl Measure {
-    /// How to have it measured per slot.
+    /// Returns the advice on how to have this measure reported per slot.
     #[doc(hidden)]
     pub fn how_to_measure(self) -> &'static str {
         match self {

@@ -18,16 +18,17 @@ use rce_cluster::model::slots::SlotSet;
 /// Differences from the mean that are not worth a move, as a share of it: the threshold of `redis-cli --cluster rebalance`.
 const TOLERANCE: f64 = 0.02;
 
-/// The same in slots, for large clusters, where a node has few.
+/// Differences from the mean that are not worth a move, in slots of average load. It matters in large clusters, where a node has few
+/// slots.
 const TOLERANCE_IN_SLOTS: f64 = 2.0;
 
-/// A slot is heavy if it has this many times the load of the mean slot of its node …
+/// Multiple of the mean load of its node's slots that a slot needs to be heavy. It also needs [`HEAVY_RATIO`].
 const HEAVY_FACTOR: f64 = 8.0;
 
-/// … and this share of the load of the node.
+/// Share of the load of its node that a slot needs to be heavy. It also needs [`HEAVY_FACTOR`].
 const HEAVY_RATIO: f64 = 0.01;
 
-/// Share of the load of a node from which one slot leaves nothing else that is worth a move.
+/// If one slot has this share of the load of its node, no other slot of the node is worth a move.
 const DOMINANT_RATIO: f64 = 0.9;
 
 /// How much of the measure is to move from one node to another.
@@ -148,7 +149,7 @@ impl Planner<'_> {
             if !batch.is_empty() {
                 return Some(batch);
             }
-            // What a full node cannot take is offered to the others.
+            // If a further node has turned out to be full, the next round offers its slots to the other nodes.
             if self.is_full == full_before {
                 return None;
             }
@@ -190,7 +191,7 @@ impl Planner<'_> {
         (self.drained.is_none() && heaviest.1 > mean * (1.0 + TOLERANCE)).then_some(heaviest)
     }
 
-    /// Whether such a slot has nearly all the load of its node.
+    /// Whether a slot that exceeds an even share has nearly all the load of its node.
     fn is_dominated(&self, index: usize, mean: f64) -> bool {
         self.find_oversized_slot(index, mean)
             .is_some_and(|(_, load)| load >= self.load(index) * DOMINANT_RATIO)
@@ -303,7 +304,7 @@ impl Planner<'_> {
             }
 
             let fits = bytes + load.bytes <= max_bytes;
-            // Taking it must bring both nodes closer to their share.
+            // Moving the slot must bring both nodes closer to their share.
             let is_useful = left >= amount / 2.0 && left > 0.0 && transfer.staying != Some(*slot);
             if is_useful && fits {
                 for slot in without_load.drain(..).chain([*slot]) {

@@ -12,7 +12,7 @@ const MOVE_SECONDS: u64 = 3600;
 /// Time in which the source must show the new owner when a move has ended.
 const PROOF_SECONDS: u64 = 30;
 
-/// Succeeds on a Valkey source if no migration runs. It also does without a reply; the proof then fails.
+/// A test that succeeds on a Valkey source if no migration runs. It also succeeds without a reply, but the proof after it then fails.
 const MIGRATIONS_ENDED: &str = r#"! "$@" CLUSTER GETSLOTMIGRATIONS | grep -A1 -x state | grep -qvxE "state|--|success|failed|cancelled""#;
 
 /// Succeeds on a Redis target if no migration runs.
@@ -42,7 +42,7 @@ impl MoveCommand {
         }
     }
 
-    /// Whether it moves any slots, and not only the first ones of the source.
+    /// Whether this command can move any slots, and not only the first ones of the source.
     pub(super) fn takes_any_slots(self) -> bool {
         self != Self::Reshard
     }
@@ -106,8 +106,8 @@ impl MoveCommand {
     }
 }
 
-/// The command that succeeds only if the source lists the last of the moved slots as one of the target, which then owns `owned`.
-/// A move is either atomic or in ascending order, so that slot stands for all.
+/// Writes the command that proves a move. It succeeds only if the source lists the last of the `moved` slots under the target, which
+/// then has the slots `owned`. A move is either atomic or in ascending order, so the last slot stands for all.
 fn write_proof(
     context: &Context<'_>,
     source: &Member,

@@ -25,10 +25,10 @@ use rce_trackers::statistics::lower_median;
 /// Number of commands between the two readings below which the load of a single slot is chance.
 const MIN_COMMANDS_OF_SLOT: f64 = 10.0;
 
-/// The time of a slot between two readings counts up to this multiple of its median …
+/// The CPU time of a slot between two readings counts up to this multiple of its median, or up to [`ALWAYS_COUNTED_MICROS`].
 const MAX_TIME_FACTOR: f64 = 2.0;
 
-/// … or up to this many microseconds, which leaves single commands of quiet slots as they are.
+/// Microseconds of a slot between two readings that are never cut off as a peak. So single commands of quiet slots count in full.
 const ALWAYS_COUNTED_MICROS: f64 = 50.0;
 
 /// Share of a CPU core below which the time of commands says little about their number: the first command after a pause takes
@@ -121,8 +121,8 @@ fn measure_node(
     Ok(NodeLoad { id: member.id, label: member.label.clone(), slots, memory })
 }
 
-/// Gives all slots with fewer commands per second than `limit` their mean. Which of them got a command during the measurement
-/// says nothing about the next seconds: a plan that moved just those would promise too much.
+/// Gives all slots with fewer commands per second than `limit` the mean of these slots. It is chance which of them got a command
+/// during the measurement, so a plan that moved just those would promise too much.
 fn level_quiet_slots(slots: &mut BTreeMap<u16, Load>, limit: f64) {
     let quiet: Vec<&mut Load> = slots.values_mut().filter(|load| load.commands_per_second < limit).collect();
     let mean = quiet.iter().map(|load| load.commands_per_second).sum::<f64>() / quiet.len() as f64;

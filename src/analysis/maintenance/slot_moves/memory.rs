@@ -5,19 +5,19 @@ use rce_cluster::model::check_limits::Limits;
 /// Memory that a node has for the keys of other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum FreeMemory {
-    /// It has this much.
+    /// The node has a limited amount of memory.
     Bytes {
         /// Memory that it can use and does not use yet.
         free: f64,
         /// Bytes until it reaches the configured limit (`migration_target_memory_ratio`).
         below_limit: f64,
     },
-    /// It may evict any key, so it always has space, and other keys are lost for it.
+    /// The node may evict any key. So it always has space, but loses other keys to make that space.
     Evicts,
 }
 
 impl FreeMemory {
-    /// Bytes that it may receive in one batch.
+    /// Bytes that the node may receive in one batch.
     pub(super) fn batch_limit(self, limits: &Limits) -> f64 {
         match self {
             Self::Bytes { free, below_limit } => {
@@ -27,7 +27,7 @@ impl FreeMemory {
         }
     }
 
-    /// What is left after it has received this many bytes.
+    /// The memory that is left after the node has received this many bytes.
     pub(super) fn after_receiving(self, bytes: f64) -> Self {
         match self {
             Self::Bytes { free, below_limit } => {

@@ -147,7 +147,8 @@ fn list_orphans(report: &Report) -> Vec<&Address> {
     orphans
 }
 
-/// A node that redis-cli has not reached may claim slots, too, so a report with such a node cannot rule a split brain out.
+/// Finds slots that several primaries claim. A node that redis-cli has not reached may claim slots, too, so a report with such a node
+/// cannot rule a split brain out.
 fn find_split_brain(report: &Report) -> Decision {
     let mut claimed = SlotSet::new();
     let mut shared = SlotSet::new();
@@ -181,7 +182,8 @@ fn find_split_brain(report: &Report) -> Decision {
     ])
 }
 
-/// redis-cli leaves out a node that replies and is flagged as FAIL, and people leave out errors. So no report clears this check.
+/// Finds the nodes that have not replied to redis-cli. No report clears this check, because redis-cli leaves out a node that replies
+/// and is flagged as FAIL, and because people leave out errors.
 fn find_unreachable_nodes(report: &Report) -> Decision {
     let nodes = report.unreachable.iter().sorted().dedup().collect_vec();
     let headline = format!("No reply from {}.", join_first(&nodes, 1));
@@ -206,7 +208,7 @@ fn find_disagreement(report: &Report) -> Decision {
     Some(vec![Finding::new(Subject::cluster(), headline).with_details(details)])
 }
 
-/// redis-cli does not show atomic migrations, so no report clears this check.
+/// Finds slots with an open migration. No report clears this check, because redis-cli does not show atomic migrations.
 fn find_open_slots(report: &Report) -> Decision {
     let open = report.open.as_ref()?;
     // The replicas of Valkey repeat the state of their primaries.
@@ -237,7 +239,8 @@ fn find_open_slots(report: &Report) -> Decision {
     ])
 }
 
-/// Without the setting, a cluster without any replica is so by design.
+/// Finds the primaries with fewer replicas than `wanted`. Without that setting, a cluster that has no replica at all is taken to be
+/// so by design.
 fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
     if !report.has_all_nodes() {
         return None;

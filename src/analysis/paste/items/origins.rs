@@ -45,13 +45,13 @@ const HEADING_MARKS: [&str; 4] = ["==", "--", "#", "::::"];
 /// A prompt, command line or heading.
 #[derive(Clone, Default)]
 pub(in crate::paste) struct Origin {
-    /// What it says about the node, to compare it with others. It may contain a password, and is never shown.
+    /// The words about the node, by which origins are compared. They may contain a password, and are never shown.
     pub(in crate::paste) name: Arc<str>,
     /// The address that it names.
     pub(in crate::paste) address: Option<Address>,
-    /// Whether it is a heading, which also holds for the commands below it.
+    /// Whether the line is a heading, which also holds for the commands below it.
     pub(in crate::paste) is_heading: bool,
-    /// Whether it begins with a single `#`. It may be a remark in the middle of a reply.
+    /// Whether the line begins with a single `#`. Such a line may be a remark in the middle of a reply.
     pub(in crate::paste) may_be_remark: bool,
     /// Whether the command prints only a part of the reply.
     pub(in crate::paste) is_filtered: bool,
@@ -127,7 +127,8 @@ fn find_address_in_flags(words: &[&str]) -> Option<Address> {
     parse_address(&format!("{}:{}", host.unwrap_or("127.0.0.1"), port.unwrap_or("6379")))
 }
 
-/// Only what certainly is an address: the word is shown, and headings can contain any text.
+/// Parses a word of a heading if it certainly is an address. Certainty is needed because the word is shown, and headings can contain
+/// any text.
 fn find_address_in_heading(word: &str) -> Option<Address> {
     let address = parse_address(word.trim_matches(['=', '(', ')', ',', ':', '#']))?;
     (address.host.parse::<IpAddr>().is_ok() || address.host.contains('.')).then_some(address)

@@ -17,14 +17,14 @@ use rce_cluster::parse::parse_node_row;
 /// How much of a text decides its width: more than a table of 2000 nodes. It is read three times, before any limit applies.
 const SAMPLE_BYTES: usize = 512 << 10;
 
-/// So many slots that other rows have too may be stray numbers, and do not show that rows are wrapped.
+/// Up to this many slots that other rows also have may be stray numbers. They do not show that rows are wrapped.
 const MAX_STRAY_NUMBERS: u64 = 8;
 
 /// The slots in the rows of a text.
 #[derive(Default)]
 pub(super) struct SlotOwners {
     rows: usize,
-    /// The slots of all rows, also if several have the same.
+    /// The number of slots in all rows. A slot that several rows have counts several times.
     sum: u64,
     all: SlotSet,
     by_node: BTreeMap<NodeId, SlotSet>,
@@ -93,7 +93,8 @@ fn begins_with_row(line: &str) -> bool {
             .is_some_and(|(id, address)| find_id(id).is_some() && address.contains(':'))
 }
 
-/// A row of exactly the full width can be the last one, with a prompt or a heading behind it.
+/// Whether a line can continue a row that fills the whole width. Such a row can also be the last one, with a prompt or a heading
+/// after it.
 fn is_rest_of_row(line: &str) -> bool {
     let words = split_words(line).take(1).collect_vec();
     let is_prompt = words.first().is_some_and(|word| word.ends_with(['>', '$', '#']));

@@ -21,9 +21,9 @@ const FLAGS_OF_VALKEY: [&str; 2] = ["primary", "replica"];
 /// The characters that no server allows in a field behind the address. Redis also forbids the colon.
 const FORBIDDEN_IN_FIELDS: &str = "!#$%&()*+;<>?@[]^{|}~=";
 
-/// What other lines are compared with.
+/// The values of a row that are compared with other rows.
 pub(super) struct Row {
-    /// How often it has the flag `myself`.
+    /// How often the row has the flag `myself`.
     pub(super) own_flags: usize,
     pub(super) primary: Option<String>,
     pub(super) shard_id: Option<String>,
