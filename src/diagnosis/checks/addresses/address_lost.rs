@@ -131,7 +131,8 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     if let Some(wrong) = wrong {
         return Some(wrong.describe(finding));
     }
-    // A loopback address, for example, that the node has learnt from a peer on its own machine.
+    // The owner can have another address in its own row, such as a loopback address that it has learnt from a peer on its own
+    // machine.
     let announced = owner.own_row().and_then(|row| row.address.as_ref());
     let announced = announced.filter(|announced| Some(*announced) != owner.announced_address.as_ref());
     // Gossip does not bring an address back, so every peer needs it.
@@ -143,7 +144,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
 fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
     let moved = find_outdated_addresses(context);
     let first = moved.iter().find(|node| context.view.is_voting_primary(node.member.id))?;
-    // One node that finds all others is enough: it tells them about each other.
+    // It is enough that one node meets all others, because gossip then introduces them to each other.
     let guide = first.peers.first()?;
 
     let names = moved.iter().filter_map(|node| node.member.replies_at()).collect_vec();

@@ -17,7 +17,8 @@ pub(in crate::checks) struct InternalAddresses {
 }
 
 impl InternalAddresses {
-    /// `None` unless the exporter is outside.
+    /// Finds the announced addresses that the exporter does not reach. Returns `None` unless the exporter is outside of the nodes'
+    /// network.
     pub(in crate::checks) fn find(context: &Context<'_>) -> Option<Self> {
         let members = &context.view.members;
         let mut elsewhere = members.iter().filter(|node| {
@@ -31,7 +32,8 @@ impl InternalAddresses {
             members.iter().filter_map(|node| Some((node.announced_address.as_ref()?, node))).collect_vec();
         nodes.sort_by_cached_key(|(inside, _)| (inside.host.parse::<IpAddr>().ok(), *inside));
 
-        // No reply has the published ports. Most often they are the nodes' own with one offset, or else consecutive.
+        // No reply contains the published ports, so they are guessed. Most often they are the nodes' own ports plus one common
+        // offset, or else they are consecutive.
         let mut numbers = nodes.iter().map(|(inside, _)| usize::from(inside.port)).collect_vec();
         if numbers.iter().sorted().dedup().count() < nodes.len() {
             numbers = (0..nodes.len()).collect();

@@ -6,7 +6,7 @@ use rce_cluster::model::address::Address;
 
 /// A live node with a new address that some peers do not know.
 pub(in crate::checks) struct OutdatedAddress<'a> {
-    /// The node.
+    /// The node that has the new address.
     pub(in crate::checks) member: &'a Member,
     /// The address at which peers look for it.
     pub(in crate::checks) outdated: &'a Address,
@@ -14,9 +14,11 @@ pub(in crate::checks) struct OutdatedAddress<'a> {
     pub(in crate::checks) peers: Vec<&'a Member>,
 }
 
-/// All live nodes with a new address that some peers do not know. A peer that is connected to the node counts as up to
-/// date, whatever address it shows: nodes with several networks have several addresses. Neither does an address count at
-/// which another server has the same id. The node itself may still report the old address: it learns its own from others.
+/// Finds all live nodes with a new address that some peers do not know.
+///
+/// A peer that is connected to the node counts as up to date, whatever address it shows, because a node with several networks has
+/// several addresses. An address does not count as outdated if another server has the same id there. The node itself may still report
+/// the old address, because it learns its own address from others.
 pub(in crate::checks) fn find_outdated_addresses<'a>(context: &Context<'a>) -> Vec<OutdatedAddress<'a>> {
     context.view.members.iter().filter_map(|member| find_outdated_address(context, member)).collect()
 }

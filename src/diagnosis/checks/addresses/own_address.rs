@@ -23,7 +23,8 @@ struct Difference<'a> {
     at_peer: &'a Address,
 }
 
-/// `None` if any connected peer has the own address, or if the node gives clients no IP addresses.
+/// Finds a connected peer that has another address for the node than the node itself. Returns `None` if any connected peer has the
+/// node's own address, or if the node gives clients no IP addresses.
 fn find_difference<'a>(view: &'a ClusterView, member: &'a Member) -> Option<Difference<'a>> {
     let own = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
     let has_own_host = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at.host == own.host);
@@ -98,8 +99,8 @@ pub fn describe_own_address(view: &ClusterView, member: &Member) -> Option<Findi
     Some(Finding::new(Subject::node(member), summary).with_evidence("announces", own.to_string()))
 }
 
-/// For a node in a container that calls itself by another address than its peers do: a peer, and the address and the bus port with
-/// which a `CLUSTER MEET` on that peer corrects it. On a host, the own address may be that of a second network.
+/// Finds the `CLUSTER MEET` that corrects the own address of a node in a container. Returns the peer on which to run it, and the
+/// address and the bus port to meet. A node on a host gets none, because its own address may be that of a second network.
 pub(crate) fn find_correcting_meeting<'a>(
     view: &'a ClusterView,
     member: &'a Member,

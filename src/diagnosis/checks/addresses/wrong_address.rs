@@ -13,7 +13,7 @@ const CLIENT_TLS_PORT: &str = "cluster-announce-client-tls-port";
 
 /// An address that a live node announces, and where clients do not reach it.
 pub(in crate::checks) struct WrongAddress<'a> {
-    /// The address.
+    /// The announced address.
     pub(in crate::checks) announced: &'a Address,
     /// Where the node replies to the exporter, if it does.
     pub(in crate::checks) replies_at: Option<&'a Target>,
@@ -86,9 +86,11 @@ fn find_client_settings(
     )
 }
 
-/// Whether the address for clients of a node is wrong, and not only meant for another network than the exporter's. It is if
-/// the node's own host refuses connections at that port. It is also if the exporter reaches other owners where they announce,
-/// unless these have such addresses, too, and a firewall may drop the connections.
+/// Whether the address that a node announces to clients is wrong, and not only meant for another network than the exporter's.
+///
+/// The address is wrong if the node's own host refuses connections at that port. It is also wrong if the exporter reaches another
+/// owner at its announced address. That proves nothing if this owner has a separate address for clients, too, and the connections to
+/// the node may only be dropped by a firewall.
 pub(super) fn has_wrong_client_address(context: &Context<'_>, member: &Member) -> bool {
     if member.announced_address_error.is_none() || find_client_settings(context, member) == (None, None) {
         return false;
@@ -139,7 +141,7 @@ impl<'a> WrongAddress<'a> {
     /// The address with port 0 that peers list for a node.
     pub(in crate::checks) fn from_port_zero(announced: &'a Address, member: &'a Member) -> Self {
         let replies_at = if member.is_up() { member.replies_at() } else { None };
-        // The servers that announce it have one port for all clients.
+        // The servers that announce port 0 have one port for all clients.
         Self {
             announced,
             replies_at,
@@ -161,8 +163,8 @@ impl<'a> WrongAddress<'a> {
             .with_optional_evidence("replies_at", self.replies_at.map(ToString::to_string))
     }
 
-    /// The port where the node replies, the setting to correct, and its value. `NEW_PORT` is for the reader to fill in: the
-    /// exporter may use a port that is only forwarded to the node.
+    /// Returns the port where the node replies, the setting to correct, and its new value. `NEW_PORT` is for the reader to fill in,
+    /// because the exporter may use a port that is only forwarded to the node.
     fn find_setting(&self) -> (String, &'static str, String) {
         let Some(Target::Tcp(Address { host, port })) = self.replies_at else {
             return ("NEW_PORT".to_owned(), self.port_setting, "NEW_PORT".to_owned());

@@ -57,8 +57,8 @@ fn describe_full_node(context: &Context<'_>, finding: Finding, member: &Member) 
     with_higher_limit(context, finding, member).in_situation("full")
 }
 
-/// Adds the changes that double `maxclients` of a node. A failover brings its clients to a replica, so they concern its shard.
-/// They lower no limit.
+/// Adds the changes that double `maxclients` of a node. They concern its whole shard, because a failover brings its clients to a
+/// replica. No node gets a lower limit than it has.
 pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
     let nodes = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
         Some(_) => context.nodes_of_shard(member).iter().map(|node| node.member).collect(),
@@ -149,7 +149,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if is_at_connection_limit(context, node.member) {
         return describe_full_node(context, finding, node.member).into();
     }
-    // In protected mode, the rejections are those that the other check reports.
+    // A node that is far from its limit rejects connections in protected mode, which `connections_refused` reports.
     let finding = Finding { caused_by: (!is_near).then_some("connections_refused"), ..finding };
     with_higher_limit(context, finding, node.member).in_situation("almost_full").into()
 }

@@ -38,7 +38,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     {
         let headline = format!("{closed:.2} connections/s closed by {node}.");
         let details = "Their replies or requests exceed the limit of a buffer.";
-        // Replicas are counted, too.
+        // The server also counts the closed connections of replicas, so a loop of full syncs can be the cause.
         return Finding {
             caused_by: Some("resync_loop"),
             ..Finding::new(Subject::node(node.member), headline)

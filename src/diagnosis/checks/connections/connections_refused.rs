@@ -59,7 +59,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     CheckState::NotApplicable(reason.to_owned())
 }
 
-/// Whether a new connection to an owner has failed, and its counters do not show that the exporter is alone with that.
+/// Whether a new connection to an owner has failed, and the owner's counters do not rule out that other clients fail, too.
 fn is_undecided(context: &Context<'_>, owner: &Member) -> bool {
     let Some(snapshot) = &owner.snapshot else { return false };
     if let Some((error, cause)) = owner.query_error().zip(owner.error_cause()) {

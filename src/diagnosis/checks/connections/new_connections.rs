@@ -18,13 +18,13 @@ pub(in crate::checks) struct ConnectFailure<'a> {
 /// How a server confirms that it takes no new clients. Neither the exporter's path nor its password can cause any of these.
 #[derive(Clone, Copy)]
 pub(in crate::checks) enum ConnectionRefusal {
-    /// Its certificate has expired, by the clock of the servers, too.
+    /// The node's certificate has expired, also by the clock of the servers.
     CertificateExpired,
-    /// It can open no more files.
+    /// The node can open no more files.
     NoDescriptors,
-    /// It is at `maxclients`, and rejects so many connections of other clients per second.
+    /// The node is at `maxclients`, and rejects so many connections of other clients per second.
     LimitReached(f64),
-    /// It is in protected mode, and rejects so many connections of other clients per second.
+    /// The node is in protected mode, and rejects so many connections of other clients per second.
     ProtectedMode(f64),
     /// Clients used to connect all the time, and no connection arrives any more.
     NothingArrives(Standstill),
@@ -105,7 +105,7 @@ pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) ->
     Some(ConnectionRefusal::NothingArrives(standstill))
 }
 
-/// Whether the certificate of a node has expired by the clock of a server. That of the exporter may be ahead.
+/// Whether the certificate of a node has expired by the clock of a server. The exporter's own clock may be ahead.
 fn has_expired_for_servers(context: &Context<'_>, member: &Member) -> bool {
     let Some(end) = member.snapshot.as_ref().and_then(|node| node.certificate_expiry.server) else {
         return true;

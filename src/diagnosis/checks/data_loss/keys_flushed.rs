@@ -33,7 +33,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 /// A shard with its largest flush.
 struct FlushedShard<'a> {
-    /// Its present primary.
+    /// The present primary of the shard.
     owner: &'a Member,
     flush: &'a Flush,
     copies: Copies<'a>,
@@ -139,8 +139,8 @@ fn describe_place(place: Place, holders: &[&Member], keys: u64) -> String {
     }
 }
 
-/// Gives the role `WRITING` to the holders that replace their file by themselves, with the value of the setting that lets them.
-/// The first step sets it to `off`, and the last one sets it back.
+/// Gives the role `WRITING` to the holders of a copy that would overwrite their file by themselves. Adds their value of the `setting`
+/// that lets them do so. The first step changes that setting to `off`, and the last step sets it back.
 fn with_writers(
     context: &Context<'_>,
     finding: Finding,

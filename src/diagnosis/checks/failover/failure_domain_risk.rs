@@ -27,7 +27,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 /// Nodes by host or by availability zone.
 type MembersByDomain<'a> = BTreeMap<&'a str, Vec<&'a Member>>;
 
-/// A shard whose other copy is away is left in one place. The risk is judged again when the nodes are back.
+/// Whether the `away` nodes explain the finding. A shard whose other copy is away has all remaining nodes in one place. The risk is
+/// judged again when the nodes are back.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let shards = BTreeSet::from_iter(away.list().map(|node| &node.shard));
     finding.list_members(away.view).any(|node| node.owns_slots() && shards.contains(&node.shard))
@@ -130,7 +131,7 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
         format!("Single point of failure: {} nodes run {preposition} {kind} {name}.", members.len());
     let details = format!("If this {kind} fails, the cluster loses {}.", losses.join(" and "));
 
-    // So many primaries have to leave this place.
+    // The number of primaries that have to leave this place.
     let excess = if quorum_lost { left.count_missing() } else { 0 };
     let mut replicas = Vec::new();
     let mut lacking = Vec::new();
@@ -169,7 +170,7 @@ fn find_place<'a>(member: &'a Member, kind: &str) -> Option<&'a str> {
     }
 }
 
-/// The places to which a further voter would only move the problem.
+/// Lists the hosts or zones that cannot take a further voter. Moving a voter there would only move the problem.
 fn list_full_places<'a>(view: &'a ClusterView, kind: &str) -> Vec<Option<&'a str>> {
     // A place with a single voter is never reported.
     let allowed = Votes::from_all(view).count_spare().max(1);

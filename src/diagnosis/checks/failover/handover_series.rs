@@ -24,8 +24,9 @@ const MIN_ROLE_CHANGES: usize = 2;
 /// Longest time between two requests of a series.
 const MAX_PAUSE: Duration = minutes(3);
 
-/// A series has stopped when so many of its requests are missing, but not sooner than this time after the last one.
+/// A series has stopped when this many of its usual pauses have passed without a request.
 const MISSING_REQUESTS: u32 = 3;
+/// The shortest time without a request after which a series has stopped.
 const MIN_TIME_TO_END: Duration = seconds(30);
 
 /// Longest time for which one request pauses the writes.
@@ -35,8 +36,9 @@ const MAX_HANDOVER_TIME: Duration = seconds(10);
 pub(in crate::checks) struct HandoverSeries<'a> {
     pub(in crate::checks) shard: &'a Arc<str>,
     pub(in crate::checks) requests: u64,
-    /// The polls that showed the first and the last request.
+    /// The poll that showed the first request.
     pub(in crate::checks) first_at: MonotonicTime,
+    /// The poll that showed the last request.
     pub(in crate::checks) last_at: MonotonicTime,
 }
 

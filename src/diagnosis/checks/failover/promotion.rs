@@ -15,17 +15,17 @@ const PONG_SPREAD: f64 = 5.0;
 /// The default of `repl-ping-replica-period`: a link that works is idle for at most so many seconds.
 const PING_PERIOD: u64 = 10;
 
-/// The replicas of a failed primary that reply and could be promoted. Promoting one without keys would lose those of its
-/// primary: these are left out.
+/// The replicas of a failed primary that reply and could be promoted. Replicas without keys are left out, because their promotion
+/// would lose the keys of the primary.
 #[derive(Default)]
 pub(in crate::checks) struct Candidates<'a> {
-    /// They followed the primary until it failed.
+    /// The replicas that followed the primary until it failed.
     pub(in crate::checks) with_keys: Vec<&'a Member>,
-    /// They had no link to the primary when it failed, or lacked most of its keys: what it has on disk may be newer.
+    /// The replicas that had no link to the primary when it failed, or lacked most of its keys. The primary's files may be newer.
     pub(in crate::checks) with_old_keys: Vec<&'a Member>,
-    /// The other nodes cannot reach them, so they are not elected.
+    /// The replicas that the other nodes cannot reach, and so do not elect.
     pub(in crate::checks) without_votes: Vec<&'a Member>,
-    /// They have keys and follow another replica, so they are no candidates until they follow the primary itself.
+    /// The nodes that have keys and follow another replica. They are no candidates until they follow the primary itself.
     pub(in crate::checks) indirect: Vec<&'a Member>,
 }
 

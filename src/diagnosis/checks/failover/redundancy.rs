@@ -20,9 +20,9 @@ pub const DOMAINS: [&str; 2] = ["host", "zone"];
 pub struct Redundancy {
     /// The shard.
     pub shard: Arc<str>,
-    /// Of single nodes.
+    /// The number of failures of single nodes.
     pub nodes: usize,
-    /// Of hosts and of zones; `None` if the places of the nodes are not known.
+    /// The number of failures of whole hosts, and of whole zones; `None` if the places of the nodes are not known.
     pub domains: [Option<usize>; DOMAINS.len()],
 }
 
@@ -46,7 +46,8 @@ pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &
     }
 }
 
-/// Counts the failures for each shard about which enough is known; for none while slot maps differ.
+/// Counts how many failures each shard survives. Shards about which too little is known are left out, and so are all shards while the
+/// slot maps differ.
 pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
     let view = context.view;
     if view.count_slot_maps() != 1 || context.find_no_majority().is_some() || !view.facts.shows_replicas {
@@ -83,7 +84,7 @@ pub fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
     shards
 }
 
-/// The replicas that would take over; `None` if that is not known of one.
+/// Lists the replicas that would take over. Returns `None` if that is unknown for one of the replicas.
 fn list_electable_replicas<'a>(context: &Context<'a>, owner: &Member) -> Option<Vec<&'a Member>> {
     let mut successors = Vec::new();
     for replica in replicas_of(context.view, owner) {

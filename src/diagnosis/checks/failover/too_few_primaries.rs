@@ -28,7 +28,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     Finding { evidence, ..finding }.with_nodes("VOTERS", owners).into()
 }
 
-/// The finding for a cluster with so many voting primaries. Some pasted texts show only their number.
+/// Returns the finding if a cluster with this number of `voters` has too few. It takes only the number, because some pasted texts
+/// show no more.
 pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
     let least = limits.voting_primaries;
     let quorum = voters / 2 + 1;

@@ -28,17 +28,17 @@ impl<'a> AwayNodes<'a> {
         self.ids.contains(&node.id)
     }
 
-    /// Whether a finding is about one of them.
+    /// Whether a finding is about one of these nodes.
     pub(in crate::checks) fn has_subject(&self, finding: &Finding) -> bool {
         finding.list_members(self.view).any(|node| self.contains(node))
     }
 
-    /// Whether one of them has this role in a finding.
+    /// Whether one of these nodes has this role in a finding.
     pub(in crate::checks) fn has_role(&self, finding: &Finding, role: &str) -> bool {
         finding.nodes_with_role(role).iter().any(|id| self.ids.contains(id))
     }
 
-    /// Whether a finding is about a replica that they have separated from its primary.
+    /// Whether a finding is about a replica that is one of these nodes, or whose primary is one of them.
     pub(in crate::checks) fn breaks_link(&self, finding: &Finding) -> bool {
         finding.list_members(self.view).any(|replica| {
             let primary = replica.primary.is_some_and(|id| self.ids.contains(&id));

@@ -13,14 +13,14 @@ pub(in crate::checks) struct AnswerCache {
     pub(in crate::checks) refused_slots: OnceCell<SlotSet>,
     /// Whether a majority of the voting primaries reach each other, and at least one owner of slots serves commands.
     pub(in crate::checks) is_cluster_up: OnceCell<bool>,
-    /// By index of the partition.
+    /// Whether each side of a partition has a quorum, by the index of that side.
     pub(in crate::checks) sides_with_quorum: OnceCell<Vec<bool>>,
-    /// The number of nodes with `tls-cluster yes`, and of all that report the setting.
+    /// The number of nodes with `tls-cluster yes`, and the number of nodes that report the setting.
     pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
     pub(in crate::checks) last_copies: ByNode<LastCopy>,
     /// The roles that the keys of a node give it in every finding.
     pub(in crate::checks) copy_roles: ByNode<Vec<&'static str>>,
-    /// Its further roles where the steps save it, and what a restore gains and brings back.
+    /// The further roles of a node whose keys the steps save, and the words on what a restore gains and brings back.
     pub(in crate::checks) saves: ByNode<(Vec<&'static str>, String)>,
     /// A connected replica that its primary does not need.
     pub(in crate::checks) spare_replica: OnceCell<Option<NodeId>>,
@@ -54,7 +54,7 @@ pub(in crate::checks) enum LastCopy {
     No,
     /// The exporter has not seen the node before it failed, or lost its link.
     Unknown,
-    /// There is evidence for it.
+    /// There is evidence that the node has such keys.
     Probable,
 }
 

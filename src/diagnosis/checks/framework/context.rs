@@ -35,7 +35,7 @@ pub struct Context<'a> {
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
     /// How the checks are configured.
     overrides: &'a BTreeMap<String, CheckSettings>,
-    /// Number of voting primaries with a node table in this poll, and of all. Most checks need it.
+    /// The number of voting primaries with a node table in this poll, and the number of all voting primaries. Most checks need both.
     voter_counts: (usize, usize),
     /// `cluster-node-timeout`, in seconds.
     node_timeout: f64,
@@ -99,7 +99,7 @@ impl<'a> Context<'a> {
         check.find_severity(self.overrides).is_some()
     }
 
-    /// Whether the configuration lets the check with this code run. It is for checks of a subject that the caller may not use.
+    /// Whether the configuration lets the check with this code run. Use it for a check in a subject that the caller must not import.
     pub(in crate::checks) fn is_code_enabled(&self, code: &str) -> bool {
         self.overrides.get(code).and_then(|configured| configured.enabled).unwrap_or(true)
     }
@@ -211,7 +211,7 @@ impl<'a> Context<'a> {
         CheckState::combine(self.replying_nodes().map(|node| evaluate(self, node)))
     }
 
-    /// The same for a check that compares counters. The other nodes do not make it clear while one node has no earlier reply to
+    /// Like `evaluate_nodes`, for a check that compares counters. The check is not clear while one node has no earlier reply to
     /// compare with, as after its restart.
     pub(in crate::checks) fn evaluate_counters(
         &self,

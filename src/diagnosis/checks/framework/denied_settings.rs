@@ -7,9 +7,9 @@ use rce_cluster::commands::CommandId;
 /// What a check does without CONFIG GET, if it needs that command for a part of its condition.
 #[derive(Clone, Copy, Debug)]
 pub struct SettingsUse {
-    /// What it still finds without the command.
+    /// What the check still finds without the command.
     pub still_finds: &'static str,
-    /// When it is unknown, unless it fires.
+    /// When the check is unknown, unless it fires.
     pub unknown_when: &'static str,
     /// Whether a clear result would be a guess.
     pub(in crate::checks) is_clear_a_guess: fn(&ClusterView) -> bool,
@@ -33,7 +33,7 @@ fn find_denying_node(view: &ClusterView) -> Option<&Member> {
     view.members.iter().find(|member| member.is_up() && denies_settings(view, member))
 }
 
-/// Why a check cannot be clear; `None` if it can.
+/// Returns why a check cannot be clear without the settings; `None` if it can.
 pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView) -> Option<String> {
     let row = check.inputs.without_settings?;
     let node = find_denying_node(view)?;
@@ -44,8 +44,8 @@ pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView)
 }
 
 impl Check {
-    /// Whether an unknown result is what this check has instead of a clear one: nodes reply, but not with their settings. Its
-    /// alerts must then end, and their holds start again, as with a clear result.
+    /// Whether this check is unknown in place of clear, because nodes reply but deny their settings. Its alerts must then end, and
+    /// their holds start again, as with a clear result.
     #[doc(hidden)]
     pub fn lacks_settings(&self, view: &ClusterView) -> bool {
         self.inputs.without_settings.is_some() && find_denying_node(view).is_some()

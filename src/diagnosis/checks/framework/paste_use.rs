@@ -3,11 +3,11 @@
 /// What the findings of a check rest on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reads {
-    /// Rows of node tables that are there.
+    /// The rows that the pasted node tables have.
     Rows,
-    /// That no row with slots is missing.
+    /// The assumption that no row with slots is missing.
     AllSlots,
-    /// That no row is missing.
+    /// The assumption that no row is missing.
     AllRows,
     /// Fields of INFO.
     Info,
@@ -31,10 +31,11 @@ pub enum Clearing {
 /// What a check has to do with the `cluster_state` in a pasted CLUSTER INFO.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterStateUse {
-    /// Nothing.
+    /// The check has nothing to do with the state.
     Unrelated,
-    /// Its findings explain why a node reports `fail`.
+    /// The findings of the check explain why a node reports `fail`.
     ExplainsFail,
-    /// The same, and it is clear if a node reports `ok`, and an owner without a flag for each slot.
+    /// The findings of the check explain why a node reports `fail`. The check is clear if a node reports `ok`, and each slot has an
+    /// owner without a flag.
     ExplainsFailAndClearedByOk,
 }

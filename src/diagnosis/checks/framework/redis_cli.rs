@@ -26,7 +26,7 @@ pub fn format_redis_cli_cluster(
     arguments: &str,
 ) -> String {
     let node = match &member.target {
-        // It does not understand an IPv6 address in brackets.
+        // `redis-cli --cluster` does not understand an IPv6 address in brackets.
         Some(Target::Tcp(Address { host, port })) => format!("{host}:{port}"),
         _ => member.label.to_string(),
     };

@@ -16,7 +16,7 @@ use rce_cluster::model::units;
 /// Which nodes must have replied before a check is evaluated; its result is unknown otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequiredReplies {
-    /// None: the check also evaluates missing replies.
+    /// No node: the check also evaluates missing replies.
     Nothing,
     /// At least one node.
     AnyNode,
@@ -71,21 +71,22 @@ pub struct Check {
 /// How the findings of a check relate to other findings.
 #[derive(Debug)]
 pub struct CauseRules {
-    /// Whether it explains findings in every shard.
+    /// Whether the check explains findings in every shard.
     pub is_cluster_wide: bool,
-    /// Whether its findings in a shard are explained only by findings in the same shard, even if their check is cluster-wide.
+    /// Whether a finding of the check is explained only by findings in the same shard, even if their check is cluster-wide.
     pub has_local_causes: bool,
-    /// Whether its findings are about the state of their own node. Such a finding does not explain the state of another node.
+    /// Whether each finding of the check is about the state of its own node. Such a finding does not explain the state of another
+    /// node.
     pub is_about_own_node: bool,
-    /// Whether these nodes explain a finding, so that the steps for their group repair it.
+    /// Decides whether nodes that are away explain a finding, so that the steps for their group repair it.
     pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
-    /// Joins those of its findings that are one problem although no node is away.
+    /// Joins the findings of the check that are one problem although no node is away.
     pub join_findings: Option<fn(&Context<'_>, &mut [Finding])>,
-    /// Whether a finding has a cause of its own, although this other check explains findings of its check.
+    /// Decides whether a finding has a cause of its own, although the given check usually explains the findings of this one.
     pub has_own_cause: fn(&Finding, &Check) -> bool,
-    /// Whether its alert tells that the nodes of its findings have failed.
+    /// Whether the alert of the check reports that the nodes of its findings have failed.
     pub reports_failed_nodes: bool,
-    /// What its findings are about, as far as that limits the changes which are shown with them.
+    /// What the findings are about. It limits which changes are shown with them.
     pub symptom: Symptom,
 }
 
@@ -111,21 +112,21 @@ pub struct AlertRules {
     /// The check that reports the same problem from a lower limit on. They share a group in Alertmanager, so that a problem which
     /// grows stays one incident.
     pub escalates: Option<&'static str>,
-    /// Whether it reports shards without a live node. Exporters can name such a shard differently, so its rule renames the shard by
-    /// `rediscluster_shard_alias_timestamp_seconds`.
+    /// Whether the check reports shards without a live node. Exporters can name such a shard differently, so the alert rule renames
+    /// the shard by `rediscluster_shard_alias_timestamp_seconds`.
     pub follows_shard_alias: bool,
-    /// The checks whose alerts Alertmanager inhibits in the same shard, if this check is newer than they are. Alert rules of older
-    /// versions have no alert for it, so the exporter never holds back an alert because of it. Unlike `explains`, this does not
-    /// make its own alert last longer.
+    /// The checks whose alerts Alertmanager inhibits in the same shard, for a check that was added later than they were. The alert
+    /// rules of older versions have no alert for this check, so the exporter never holds back an alert because of it. Unlike
+    /// `explains`, this list does not make the check's own alert last longer.
     pub inhibits: &'static [&'static str],
-    /// How long it must be clear before its alert ends, if its values fluctuate around their limit, or if it cannot evaluate a
-    /// node that saves its dataset.
+    /// How long the check must be clear before its alert ends. It is set for checks whose values fluctuate around their limit, and
+    /// for checks that cannot evaluate a node while it saves its dataset.
     pub min_clear_time: Duration,
-    /// Whether its alert fires only while no other exporter finds it clear.
+    /// Whether the alert fires only while no other exporter finds the check clear.
     pub needs_all_exporters: bool,
-    /// Whether some of its findings report only planned work. Their alerts have the label `planned`.
+    /// Whether some findings of the check report only planned work. Their alerts have the label `planned`.
     pub reports_planned_work: bool,
-    /// Whether its findings can close only because they are old. The problem has not ended then.
+    /// Whether a finding of the check can close just because it is old. The problem has not ended then.
     pub expires: bool,
 }
 
@@ -145,11 +146,11 @@ impl AlertRules {
 /// Where the steps of a check come from, and when they are shown.
 #[derive(Debug)]
 pub struct StepRules {
-    /// The check whose runbook has the steps for the situations that its own lacks.
+    /// The check whose runbook has the steps for the situations that this check's runbook lacks.
     pub shares_steps_of: Option<&'static str>,
-    /// Whether its steps are written for slots with two primaries.
+    /// Whether the steps are written for slots with two primaries.
     pub ends_split_brain: bool,
-    /// Whether its steps bring back the votes for failovers. They are shown whatever other findings guard.
+    /// Whether the steps bring back the votes for failovers. Such steps are shown whatever other findings guard.
     pub restores_votes: bool,
 }
 
@@ -163,15 +164,15 @@ impl StepRules {
 pub struct Inputs {
     /// Whether a problem counts only if two polls in a row show it. The check is unknown if a node has missed the first of them.
     pub needs_two_polls: bool,
-    /// Whether it needs no majority once the cluster has dissolved.
+    /// Whether the check needs no majority once the cluster has dissolved.
     pub reports_dissolved_cluster: bool,
     /// What polls query only for this check.
     pub extra_query: Option<ExtraQuery>,
-    /// What it does if the exporter may not run CONFIG GET.
+    /// What the check does if the exporter may not run CONFIG GET.
     pub without_settings: Option<SettingsUse>,
     /// What pasted text can decide; `None` if the check needs a second poll, the settings or all nodes.
     pub in_paste: Option<(Reads, Clearing)>,
-    /// What a pasted `cluster_state` shows about it.
+    /// What a pasted `cluster_state` shows about the check.
     pub cluster_state: ClusterStateUse,
 }
 
@@ -233,28 +234,29 @@ pub struct CheckSettings {
     pub hold: Option<Duration>,
 }
 
-/// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
+/// How much of a hold may be missing. Polls start a little late, so without this tolerance the poll that completes a hold would fall
+/// short every other time.
 pub const POLL_JITTER: Duration = Duration::from_millis(500);
 
 impl Check {
-    /// The section *Steps* of its runbook, which has the templates of the steps.
+    /// The section *Steps* of the check's runbook, which has the templates of the steps.
     #[doc(hidden)]
     pub fn step_templates(&self) -> &'static str {
         self.runbook.split_once("\n## Steps\n").map_or("", |(_, templates)| templates)
     }
 
-    /// The part of its runbook that is written for people.
+    /// The part of the check's runbook that is written for people.
     pub(crate) fn runbook_without_templates(&self) -> &'static str {
         self.runbook.split_once("\n## Steps\n").map_or(self.runbook, |(page, _)| page)
     }
 
-    /// Whether both are the same row.
+    /// Whether `other` is the same check.
     #[doc(hidden)]
     pub fn is(&self, other: &Self) -> bool {
         self.code == other.code
     }
 
-    /// The name of its problem, such as `Split brain`. The summary of each check begins with one.
+    /// The name of the check's problem, such as `Split brain`. The summary of each check begins with such a name.
     #[doc(hidden)]
     pub fn name_problem(&self) -> &'static str {
         self.summary.split(':').next().unwrap_or(self.code)
@@ -276,26 +278,26 @@ impl Check {
         }
     }
 
-    /// The same for the group of the finding, if it has one.
+    /// Returns the title of the finding's group, or the finding's own title if it has no group.
     #[doc(hidden)]
     pub fn write_title_of_group(&self, finding: &Finding, view: &ClusterView) -> String {
         finding.group.as_ref().map_or_else(|| self.write_title(finding, view), |group| group.title.clone())
     }
 
-    /// Whether nodes that are away can cause its findings.
+    /// Whether nodes that are away can cause the findings of this check.
     #[doc(hidden)]
     pub fn follows_absences(&self) -> bool {
         self.causes.is_explained_by.is_some()
     }
 
-    /// Its configured severity; `None` if it is disabled.
+    /// The configured severity of the check; `None` if the check is disabled.
     #[doc(hidden)]
     pub fn find_severity(&self, overrides: &BTreeMap<String, CheckSettings>) -> Option<Severity> {
         let configured = overrides.get(self.code).copied().unwrap_or_default();
         configured.enabled.unwrap_or(true).then(|| configured.severity.unwrap_or(self.severity))
     }
 
-    /// Its configured hold.
+    /// The configured hold of the check.
     #[doc(hidden)]
     pub fn find_hold(&self, overrides: &BTreeMap<String, CheckSettings>) -> Duration {
         overrides.get(self.code).and_then(|configured| configured.hold).unwrap_or(self.hold)
@@ -319,7 +321,7 @@ impl Check {
         self.causes.is_about_own_node && effect.causes.is_about_own_node
     }
 
-    /// Whether a finding of this check in any of these shards explains one of `effect`.
+    /// Whether a finding of this check in any of these `shards` explains a finding of `effect` in `effect_shard`.
     #[doc(hidden)]
     pub fn explains_from(&self, shards: &BTreeSet<&str>, effect: &Self, effect_shard: &str) -> bool {
         let closest = shards.get(effect_shard).or(shards.first());

@@ -15,7 +15,8 @@ pub(in crate::checks) struct SettingChange<'a> {
 }
 
 impl SettingChange<'_> {
-    /// The comment of its command: what this change can do to clients, and whether the reader must choose the value.
+    /// Writes the comment for the command of this change: what the change can do to clients, and whether the reader must choose the
+    /// value.
     fn write_remark(&self) -> String {
         let now = read_setting(self.node, self.setting).and_then(|value| value.parse::<u64>().ok());
         // In these settings, 0 turns the limit off.
@@ -74,7 +75,7 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
     context: &Context<'a>,
     node: Node<'_>,
 ) -> Vec<SettingChange<'a>> {
-    /// How much more than needed, so that it does not fill up again at once.
+    /// Factor by which the new limit exceeds what is needed, so that the node does not fill up again at once.
     const RESERVE: f64 = 1.2;
     let mut nodes = context.nodes_of_shard(node.member);
     let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);

@@ -9,7 +9,7 @@ pub(in crate::checks) struct Claimants<'a> {
 }
 
 impl<'a> Claimants<'a> {
-    /// The primary with the higher epoch wins.
+    /// Decides which of two claimants wins: the one with the higher epoch, or the first one if the epochs are equal.
     pub(in crate::checks) fn from_pair((one, other): (&'a Member, &'a Member)) -> Self {
         if one.config_epoch >= other.config_epoch {
             return Self { winner: one, loser: other };

@@ -13,8 +13,8 @@ const MIN_COMMANDS_PER_SECOND: f64 = 10.0;
 /// Seconds after which the commands before a fault no longer show what clients want.
 const MAX_RATE_AGE: f64 = 86_400.0;
 
-/// The impact of a fault that affects these slots. The share of commands is known if they are all slots of the nodes that
-/// owned them before the fault: how many of a node's commands concern a part of its slots was not measured.
+/// Measures the impact of a fault that affects these slots. The share of commands is known only if the slots are all those of their
+/// owners before the fault. The commands of a node were not measured by slot.
 pub(in crate::checks) fn measure_impact(context: &Context<'_>, effect: Effect, slots: &SlotSet) -> Impact {
     Impact { effect, slots_ratio: slots.share(), commands: share_of_commands(context, slots) }
 }

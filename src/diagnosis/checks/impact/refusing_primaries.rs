@@ -12,8 +12,8 @@ fn refusing_primaries<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Mem
     context.view.owners().filter(|member| !member.is_failed && context.view.find_signs(member).is_refusing)
 }
 
-/// Those of them that have reported it for longer than after a start. In the first poll of the exporter that is not known:
-/// they count unless a primary has just been started.
+/// The refusing primaries that have reported `fail` for longer than they do after a start. For a primary that already refused at its
+/// first reply, that time is not known. It counts unless some primary has just been started.
 pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     let mut refusing: Vec<&Member> = refusing_primaries(context).collect();
     if refusing.is_empty() {

@@ -7,7 +7,7 @@ use rce_trackers::requests::divide;
 /// Share of the time of all commands that one slot must take to be named.
 pub(super) const ONE_SLOT: f64 = 0.7;
 
-/// The same share below which moving slots can spread the load.
+/// Moving slots can spread the load if the hottest slot takes less than this share of the time of all commands.
 pub(super) const SMALL_SLOT: f64 = 0.3;
 
 /// The slot of a node with the most CPU time, and its share of the time of requests; `None` if that was not measured.

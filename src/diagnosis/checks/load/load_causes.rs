@@ -203,7 +203,8 @@ fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse
     "shard_is_hot"
 }
 
-/// The activity that has grown most, or else the largest. Commands count as one only if a single command takes most of their time.
+/// Finds the activity that best explains the load of a thread. The growth of an activity weighs four times as much as its share. A
+/// thread that gets little CPU time counts as waiting.
 fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
     let command = time.commands.first();
     let long = command.filter(|it| it.seconds_per_call() >= LONG_CALL);
@@ -241,7 +242,7 @@ fn has_slower_calls(command: &CommandTime, calls_before: Option<f64>, call_befor
     (slower >= GROWTH && slower > more) || (more < GROWTH && command.seconds_per_call() >= SLOW_CALL)
 }
 
-/// A command that takes most of the time of a script, if all of that command's time is spent in it.
+/// Names the command that takes most of the time of a script, if that command runs inside the script.
 fn describe_inner_command(script: &CommandTime, time: &TimeUse) -> Option<String> {
     let inner = time.commands.get(1).filter(|inner| script.name.is_script() && !inner.name.is_script())?;
     let is_inside = script.share + inner.share > time.total() + inner.share / 2.0;

@@ -15,7 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
     evaluate: |context| evaluate_saturation(context, |_, _| true),
     causes.is_about_own_node: true,
-    // For `node_slow`, which needs the steps of both.
+    // `node_slow` shares the steps of this check, and needs those of `node_stalled`, too.
     steps.shares_steps_of: Some("node_stalled"),
     sources: SOURCES,
     inputs.extra_query: Some(ExtraQuery::HotSlots),

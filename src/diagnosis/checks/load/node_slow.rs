@@ -75,8 +75,8 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
     !node.snapshot.pings.was_overtaken(node.snapshot.queried_at) && !is_behind_lossy_path(context, node)
 }
 
-/// Whether the times of the replies show the network, and not the node. Nodes without PINGs get too few requests to show a loss
-/// soon, so the path to most primaries stands for theirs.
+/// Whether the times of the replies show a lossy network, and not a slow node. Nodes without PINGs get too few requests to show a
+/// loss soon. So a loss on the paths to most primaries counts for these nodes, too.
 fn is_behind_lossy_path(context: &Context<'_>, node: Node<'_>) -> bool {
     if find_load(context, node).is_some_and(is_thread_the_cause) {
         return false;
@@ -203,7 +203,8 @@ fn find_time_use<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a TimeUs
     find_load(context, node)?.time_use.as_deref()
 }
 
-/// Whether the work of the main thread explains its slow replies. To delay a share of them, it must take about that share of the time.
+/// Whether the work of the main thread explains its slow replies. To delay a share of the replies, the work must take about that
+/// share of the time.
 fn is_thread_the_cause(load: &NodeLoad) -> bool {
     let Some(time) = &load.time_use else { return false };
     let (share, seconds) = load.slow_replies.map_or((0.5, 1.0), |slow| (slow.share, slow.seconds));

@@ -10,7 +10,7 @@ use rce_trackers::load::{STALL_WINDOW, find_tolerated_wait};
 use rce_trackers::requests::serves_clients;
 use rce_trackers::statistics::lower_median;
 
-/// Number of stalls within [`STALL_WINDOW`] that are no hiccups.
+/// Number of stalls within [`STALL_WINDOW`] from which they count as repeated.
 const MIN_STALLS: usize = 5;
 
 /// The stalls of a node in the five minutes up to its last one.

@@ -11,7 +11,7 @@ pub(super) fn describe_slow_replies(slow: &SlowReplies) -> String {
     format!("{}.", capitalize(&describe_reply_times(slow)))
 }
 
-/// The same as a clause.
+/// Describes the slow replies in a clause: `replies take 280 ms instead of 1.0 ms`.
 pub(super) fn describe_reply_times(slow: &SlowReplies) -> String {
     let which = match slow.share {
         ALL_REPLIES.. => "replies".to_owned(),

@@ -73,7 +73,8 @@ fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<No
     let (captured, remaining): (Vec<&Member>, Vec<&Member>) =
         own.partition(|member| member.primary.is_some_and(|primary| foreign.contains(&primary)));
 
-    // The slots that the other cluster has taken go to a node that replicates them now, else to any that will be a primary.
+    // The slots that a node of the other cluster has taken go to a node that now replicates it, or else to any node that will be a
+    // primary.
     let fallback = remaining.iter().find(|member| member.is_primary()).or(captured.first());
     let mut heirs = Vec::new();
     let mut slots = Vec::new();

@@ -51,7 +51,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     context.clear_only_with_majority(findings)
 }
 
-/// An empty node is counted as a replica of the shard with the fewest, so that the next one goes to another.
+/// Builds the finding for a primary without slots. An empty one is assigned to the shard with the fewest replicas, and is counted in
+/// `shards`, so that the next one goes to another shard.
 fn describe_idle_primary(
     context: &Context<'_>,
     idle: &Member,

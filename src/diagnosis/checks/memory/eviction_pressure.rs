@@ -53,7 +53,8 @@ struct FallenHitRate {
     when: &'static str,
 }
 
-/// A shard that is not measured yet keeps the check from being clear. A shard without reads does not, because that can last.
+/// Evaluates all primaries. A shard that is not measured yet keeps the check from being clear. A shard without reads does not,
+/// because it may stay without reads for long.
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut states = Vec::new();
     let mut pending = None;

@@ -13,7 +13,7 @@ pub(super) enum PartKind {
 }
 
 impl PartKind {
-    /// Its bytes on one node. The resident memory does not contain the copied pages.
+    /// Measures the bytes of this part on one node. The resident memory does not contain the copied pages.
     pub(super) fn measure(self, node: Node<'_>) -> u64 {
         match self {
             Self::Keys => node.snapshot.dataset_memory().unwrap_or(0).min(node.amount("used_memory_rss")),
@@ -49,9 +49,11 @@ pub(super) fn find_host_parts<'a>(nodes: &[Node<'a>], memory: u64) -> Vec<HostPa
     parts
 }
 
-/// The largest part that can be freed without deleting keys, and its situation in the runbook. Copied pages also count if the host
-/// would have room without them: they grow fastest. `excess` are the bytes above the limit of the check. Fragmentation
-/// also counts if the resident memory `is_growing` without the used memory.
+/// Finds the largest part that can be freed without deleting keys, and its situation in the runbook. `excess` are the bytes above the
+/// limit of the check.
+///
+/// A part counts if it is large. Copied pages also count if the host would have room without them, because they grow fastest.
+/// Fragmentation also counts if the resident memory `is_growing` without the used memory.
 pub(super) fn find_avoidable_part<'a, 'b>(
     parts: &'b [HostPart<'a>],
     memory: u64,

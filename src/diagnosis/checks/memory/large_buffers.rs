@@ -26,14 +26,15 @@ const DEFAULT_BACKLOG: u64 = 1 << 20;
 /// Share of the memory that all links of the cluster bus may take together once they are limited.
 const BUS_SHARE: f64 = 0.1;
 
-/// The range of the limit for one link, in bytes.
+/// The lowest limit that the steps set for one link, in bytes.
 const MIN_LINK_LIMIT: u64 = 1 << 20;
+/// The highest limit that the steps set for one link, in bytes.
 const MAX_LINK_LIMIT: u64 = 1 << 30;
 
 /// One kind of buffer that takes much memory.
 pub(super) struct LargeBuffer<'a> {
     pub(super) kind: BufferKind,
-    /// Its size on all nodes that share the memory.
+    /// The size of these buffers on all nodes that share the memory.
     pub(super) bytes: u64,
     /// The node that has most of it.
     pub(super) node: Node<'a>,
@@ -144,8 +145,10 @@ pub(in crate::checks) fn find_slow_peer<'a>(context: &Context<'a>, node: Node<'_
     context.view.member(links.slowest_peer?)
 }
 
-/// Lowers the backlog of a shard to what is written to it in some time, or to a small share of `maxmemory` if that is less.
-/// Empty if the setting is that low already: the backlog is then larger because a replica has not read it.
+/// Returns the changes that lower the backlog of a shard. The new size is what is written within `backlog_write_seconds`, but at most
+/// [`MAX_BACKLOG_SHARE`] of `maxmemory`, and at least [`DEFAULT_BACKLOG`].
+///
+/// The list is empty if the setting is that low already. The backlog is then larger because a replica has not read it.
 fn lower_backlog<'a>(context: &Context<'a>, node: Node<'_>) -> Vec<SettingChange<'a>> {
     let largest = (node.maxmemory().unwrap_or(0) as f64 * MAX_BACKLOG_SHARE) as u64;
     let written = bytes_written(context, node).unwrap_or(0);

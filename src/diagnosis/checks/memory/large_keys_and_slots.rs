@@ -19,7 +19,7 @@ const MIN_KEYS_IN_SLOT: u64 = 100;
 struct LargeSlot {
     slot: u16,
     share: f64,
-    /// What the share is of, as part of a sentence.
+    /// What `share` is a share of, as part of a sentence.
     of: &'static str,
 }
 
@@ -112,7 +112,7 @@ fn find_large_slot(context: &Context<'_>, node: Node<'_>) -> Option<LargeSlot> {
         None => {
             let fullest = context.history.fullest_slots.get(&node.member.id);
             let fullest = fullest.filter(|it| it.keys >= MIN_KEYS_IN_SLOT.min(it.node_keys.max(2)))?;
-            // The slot with most keys need not be that of a few big ones.
+            // If a few big keys fill the node, they need not be in the slot with most keys.
             if node.find_big_keys().is_some_and(|big| big.keys < fullest.node_keys / 2) {
                 return None;
             }

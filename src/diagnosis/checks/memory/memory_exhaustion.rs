@@ -233,7 +233,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         format_bytes(memory)
     );
 
-    // Small growth is no cause of a host that is too full without it.
+    // Small growth is not named as a cause if the host would be too full without it, too.
     let is_growing = grown as f64 > memory as f64 * NAMED_SHARE || is_bounded(0);
     if is_growing && let Some(since) = growing.map(|growth| growth.since).min() {
         details += &format!(

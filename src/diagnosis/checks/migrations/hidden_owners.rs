@@ -5,8 +5,8 @@ use crate::checks::node_states::with_absent_nodes;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_hidden_owners;
 
-/// If the imports of these nodes explain all of these slots, names that cause in a finding, and gives it the steps that finish the
-/// first of these migrations. The check needs the situation `import_hides_the_owner`.
+/// Names an open import as the cause in a finding, if the imports of these `nodes` explain all of these `slots`. The finding then
+/// gets the steps that finish the first of these migrations. Its check needs the situation `import_hides_the_owner`.
 pub(in crate::checks) fn explain_by_import(
     context: &Context<'_>,
     nodes: &[&Member],

@@ -11,7 +11,7 @@ use rce_trackers::requests::is_idle;
 pub(in crate::checks) struct LongMigrations<'a> {
     /// The migrations; at least one.
     pub(in crate::checks) all: Vec<&'a OpenMigration>,
-    /// Their slots.
+    /// The slots of all these migrations.
     pub(in crate::checks) slots: SlotSet,
     /// How long the oldest one has been open.
     pub(in crate::checks) seconds: f64,
@@ -37,8 +37,10 @@ pub(super) fn find_long_migrations<'a>(
     by_ends.into_values().collect()
 }
 
-/// Seconds for which a migration has been open, and whether it has stalled: open for too long, and no key moved for too
-/// long, or requests fail. Key counts do not show the progress of an atomic migration, so it never counts as stalled here. Neither does one
+/// Returns the seconds for which a migration has been open, and whether it has stalled. It has stalled if requests fail, or if it is
+/// open for too long and no key has moved for too long.
+///
+/// The second condition needs key counts that show the progress. So it holds neither for an atomic migration, nor for a migration
 /// whose progress is unknown.
 pub(super) fn measure_migration(context: &Context<'_>, migration: &OpenMigration) -> (f64, bool) {
     let open = migration.started_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at));

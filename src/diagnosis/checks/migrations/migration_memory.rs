@@ -9,7 +9,7 @@ use rce_cluster::shard::is_cache;
 pub enum MigrationMemory {
     /// The node may evict any key, and its cluster is a cache: it makes space.
     Evicts,
-    /// Its `maxmemory`, compared with what the server itself counts as used.
+    /// The node's `maxmemory`, compared with what the server itself counts as used.
     OfNode {
         /// Bytes in use.
         used: u64,

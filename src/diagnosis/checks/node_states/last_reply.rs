@@ -67,7 +67,7 @@ pub(in crate::checks) fn seconds_since_pong_to<'a>(
     let mut position = 0;
     let ages = viewers.filter_map(|viewer| {
         let pongs = viewer.last_pongs();
-        // Most peers miss the same nodes.
+        // Most peers miss the same nodes, so the position in the previous peer's list usually fits.
         if pongs.get(position).is_none_or(|(known, _)| *known != id) {
             position = pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?;
         }
@@ -76,8 +76,8 @@ pub(in crate::checks) fn seconds_since_pong_to<'a>(
     ages.reduce(f64::min)
 }
 
-/// Whether a fact of this age about a node that is down shows how the node was when it failed. It does not if the node ran
-/// on for long afterwards, or may have, because the exporter was away.
+/// Whether a fact of this `age` about a node that is down shows how the node was when it failed. It does not if the node ran on for
+/// long afterwards, or if the exporter was away so that the node may have run on.
 pub(in crate::checks) fn was_seen_until_failure(context: &Context<'_>, member: &Member, age: f64) -> bool {
     let silent = seconds_since_any_pong(context, member.id).unwrap_or(observed_seconds(context));
     age - silent <= MAX_UNSEEN_SECONDS + 2.0 * context.interval.as_secs_f64()

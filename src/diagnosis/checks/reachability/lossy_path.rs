@@ -4,7 +4,8 @@ use crate::checks::node_states::find_packet_loss;
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_percent;
 
-/// `None` without such a loss, and if the peers miss the node, too.
+/// Builds the finding for heavy packet loss on the path to a node. Returns `None` without such a loss, and if the peers miss the
+/// node, too.
 pub(super) fn find_lossy_path(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let loss = find_packet_loss(context, member)?;
     let signs = context.view.find_signs(member);

@@ -52,12 +52,12 @@ impl<'a> MissingRights<'a> {
         self.acl_command().join(" ")
     }
 
-    /// The same for a shell, which would read `|` without quotes as a pipe.
+    /// The command that adds the permissions, quoted for a shell, which would otherwise read `|` as a pipe.
     pub(super) fn quoted_acl_line(&self) -> String {
         self.acl_command().into_iter().map(quote_for_shell).join(" ")
     }
 
-    /// The same as shell commands, one for each node; on a managed service, the way of its provider.
+    /// The shell commands that add the permissions, one for each node. On a managed service, it is the way of the provider instead.
     pub(super) fn shell_commands(&self, context: &Context<'_>) -> Vec<String> {
         let facts = &context.view.facts;
         let command = self.quoted_acl_line();
@@ -94,9 +94,10 @@ impl<'a> MissingRights<'a> {
     }
 }
 
-/// The commands that a node refuses for a missing permission that can be added. `anywhere` are the commands that any node
-/// refuses: some are only sent to primaries, and a replica that lacks other permissions will need these too once it is
-/// promoted.
+/// Lists the commands that a node refuses for a missing permission that can be added.
+///
+/// `anywhere` are the commands that any node refuses. Some are only sent to primaries, and a replica that lacks other permissions
+/// will need these, too, once it is promoted.
 fn refused_commands(snapshot: &NodeSnapshot, need: Need, anywhere: &BTreeSet<&str>) -> Vec<&'static Command> {
     if snapshot.denied_commands.is_empty() {
         return Vec::new();

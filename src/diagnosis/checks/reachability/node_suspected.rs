@@ -13,7 +13,7 @@ use rce_cluster::model::finding::NodeGroup;
 /// The situation in which peers do not reach the cluster bus port of a node.
 const BLOCKED_BUS_PORT: &str = "blocked_bus_port";
 
-/// Number of nodes with several flags that one faulty node cannot explain.
+/// Number of nodes, each flagged by several peers, from which one faulty node cannot be the explanation.
 const MIN_SUSPECTS: usize = 3;
 
 pub static CHECK: Check = check! {
@@ -30,7 +30,8 @@ pub static CHECK: Check = check! {
     metrics: &["node_suspected_by"],
 };
 
-/// Nodes that are cut off also flag all others.
+/// Whether the `away` nodes explain the finding. They also do if only they flag its node, because nodes that are cut off flag all
+/// others.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let is_flagged_by_them = |node: &Member| {
         let tables = away.view.list_rows(node.id).filter(|(_, row)| row.is_some_and(NodeRow::is_flagged));
@@ -41,7 +42,8 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
         && (away.has_subject(finding) || finding.list_members(away.view).any(is_flagged_by_them))
 }
 
-/// While a partition forms, nodes on both sides flag some of the others, and no side shows yet.
+/// Joins the findings about several flagged nodes into one problem. While a partition forms, nodes on both sides flag some of the
+/// others, and the sides do not show yet.
 fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
     let view = context.view;
     let mut suspects =
@@ -88,7 +90,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     )
 }
 
-/// `without_link` are the peers without a link to the node, `listens_on` is its bus port if it announces another one.
+/// Builds the finding about one node. `without_link` are the peers without a link to the node. `listens_on` is its real bus port, if
+/// it announces another one.
 fn build_finding(
     context: &Context<'_>,
     member: &Member,

@@ -15,14 +15,16 @@ use rce_trackers::replication::StreamRates;
 const LARGE_WRITE: u64 = 100_000;
 /// Seconds without a byte from the primary after which a link with waiting writes counts as stalled.
 const STALLED_SECONDS: u64 = 5;
-/// Busy shares from which the main thread limits replication, and below which it has time to spare.
+/// Busy share from which the main thread limits replication.
 const BUSY: f64 = 0.8;
+/// Busy share below which the main thread has time to spare.
 const IDLE: f64 = 0.5;
 /// Seconds from which single calls hold up replication, even if the thread rests between them.
 const LONG_CALL: f64 = 0.1;
 /// Seconds of a reply that no distance explains.
 const SLOW_REPLY: f64 = 0.25;
-/// Seconds by which a replica with an AOF may always reply later than its primary, if it does not report its waiting.
+/// Seconds by which even the fastest reply of a replica may be later than that of its primary. Beyond them, a replica with an AOF
+/// that does not report its waiting may wait for its disk.
 const UNEXPLAINED_DELAY: f64 = 0.005;
 /// Factor by which the writes of a burst come faster than those before or after it.
 const BURST: f64 = 2.0;

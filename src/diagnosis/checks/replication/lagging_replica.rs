@@ -12,17 +12,18 @@ const FROZEN_AFTER_SECONDS: u64 = 3;
 #[derive(Clone, Copy)]
 pub(super) struct LaggingReplica<'a> {
     pub(super) member: &'a Member,
-    /// `None` if it does not reply.
+    /// The reply of the replica; `None` if it does not reply.
     pub(super) node: Option<Node<'a>>,
     pub(super) primary: Node<'a>,
-    /// Its line in INFO of the primary.
+    /// The line about the replica in INFO of the primary.
     pub(super) connection: Option<&'a ConnectedReplica>,
     pub(super) lag: ReplicationLag,
     pub(super) details: LagDetails,
 }
 
 impl<'a> LaggingReplica<'a> {
-    /// `None` if the lag is not known. The last known lag of a replica that does not reply counts while its primary sends to it.
+    /// Returns the member with this index as a lagging replica; `None` if its lag is not known. For a replica that does not reply,
+    /// the last known lag counts while its primary sends to it.
     pub(super) fn from_index(context: &Context<'a>, index: usize) -> Option<Self> {
         let member = &context.view.members[index];
         let replica = Self {
@@ -41,7 +42,7 @@ impl<'a> LaggingReplica<'a> {
         self.lag.source == LagSource::ReplicaOffset
     }
 
-    /// Whether its primary has had no acknowledgement from it for some seconds.
+    /// Whether the primary has had no acknowledgement from the replica for some seconds.
     pub(super) fn is_frozen(&self) -> bool {
         self.connection.is_some_and(|line| line.ack_age_seconds >= FROZEN_AFTER_SECONDS)
     }
@@ -51,7 +52,7 @@ impl<'a> LaggingReplica<'a> {
         self.details.unreceived.unwrap_or(self.lag.bytes)
     }
 
-    /// Whether its lag shrinks, and when it is gone at the present rates.
+    /// Measures whether the lag shrinks, and when it is gone at the present rates.
     pub(super) fn measure_pace(&self) -> Pace {
         match self.details.rates.map(|rates| rates.lag_growth()) {
             Some(growth) if growth < 0.0 => {

@@ -13,8 +13,8 @@ const MIB: u64 = 1 << 20;
 /// Seconds after an enlargement of the buffers in which the steps do not ask for another one.
 const ENLARGED_SECONDS: f64 = 3600.0;
 
-/// Enlarges the backlog and the output buffers of a shard so that they hold twice these bytes. The backlog counts towards
-/// `maxmemory`: where that has no room, it is raised by as much. Empty if the memory of a host does not suffice.
+/// Returns the changes that let the backlog and the output buffers of a shard hold twice these `bytes`. The backlog counts towards
+/// `maxmemory`, so that limit is raised by as much where it has no room. The list is empty if the memory of a host does not suffice.
 pub(super) fn enlarge_replication_buffers<'a>(
     context: &Context<'a>,
     primary: &Member,

@@ -45,7 +45,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         return Unknown("full syncs are counted from the second poll on".to_owned());
     }
     let window = context.limits.full_resyncs_window_seconds;
-    // After a pause of the exporter, it is not known when they happened.
+    // The age of a full sync counts from the reply before it. After a pause of the exporter, it may have happened at any time since.
     let recent = context.history.full_syncs.iter();
     let recent = recent.filter(|resync| context.view.polled_at.seconds_since(resync.after) < window);
     let by_shard = group_by(recent, |resync| &resync.shard);
@@ -133,7 +133,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     })
 }
 
-/// The full syncs that these restarts can cause: one for a replica, and one for each replica of a primary. They are no cause unless a
+/// Counts the full syncs that these restarts can cause: one for a replica, and one for each replica of a primary. Returns 0 unless a
 /// node has restarted more than once, because a rolling restart explains its own full syncs.
 fn count_syncs_by_restarts(context: &Context<'_>, restarts: &[&Restart]) -> u64 {
     if group_by(restarts, |restart| restart.node).len() == restarts.len() {
@@ -142,7 +142,7 @@ fn count_syncs_by_restarts(context: &Context<'_>, restarts: &[&Restart]) -> u64 
     restarts.iter().map(|restart| context.view.followers(restart.node).count().max(1) as u64).sum()
 }
 
-/// Adds why the full syncs repeat, and the steps against it. The last but one was `since` seconds ago.
+/// Adds why the full syncs repeat, and the steps against that. The last but one full sync was `since` seconds ago.
 fn add_reason(
     context: &Context<'_>,
     mut finding: Finding,

@@ -18,7 +18,7 @@ use rce_trackers::requests::RateBeforeFault;
 /// Usual requests between two polls below which chance explains that many of them are missing.
 const MIN_COMPARED_REQUESTS: f64 = 30.0;
 
-/// Share of the commands that must be whole requests, unless the record is to name scripts as the reason for its limits.
+/// If less than this share of the commands are certainly whole requests, the record names scripts as the reason for its wide limits.
 const MIN_REQUEST_SHARE: f64 = 0.85;
 
 /// Returns the failures in this poll; `None` if it shows nothing about them.
@@ -148,7 +148,8 @@ fn add_replica(
     }
 }
 
-/// The requests per second that are missing if so many commands succeed. Records that the figure rests on the rate before the fault.
+/// Estimates the requests per second that are missing if only `successful` commands per second succeed. Notes in `all` that the
+/// figure rests on the rate before the fault.
 fn assume(all: &mut ClientFailures, before: Option<RateBeforeFault>, successful: f64) -> Limited {
     let Some(RateBeforeFault { low, likely, high, request_share, .. }) = before else {
         return Limited::default();

@@ -102,8 +102,8 @@ fn impact_with_failed_requests(
     impact
 }
 
-/// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
-/// get no error, so next to a sign of that, those count that are missing.
+/// Measures the requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
+/// get no error. So if there is a sign of such requests, the missing requests count as failed.
 fn measure_failed_requests(
     context: &Context<'_>,
     owner: &ServingNode<'_>,
@@ -133,5 +133,5 @@ fn measure_failed_requests(
     (counted > 0.0).then_some(counted)
 }
 
-/// Share of the requests whose fate may be unknown, while the failed share of the others is stated.
+/// Share of the requests whose outcome may be unknown without making the failed share of the others unknown, too.
 const MAX_UNKNOWN_SHARE: f64 = 0.1;

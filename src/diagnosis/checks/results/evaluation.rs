@@ -21,7 +21,7 @@ pub struct CheckResult {
     /// The configured hold, else that of the table.
     #[doc(hidden)]
     pub hold: Duration,
-    /// Its result.
+    /// The result of the check.
     pub state: CheckState,
     /// Since when each finding has been present, in the order of the findings.
     pub since: Vec<MonotonicTime>,

@@ -16,7 +16,7 @@ use crate::checks::{
 };
 use rce_cluster::model::impact::Impact;
 
-/// The checks whose findings carry a group, the best first. Another check does only if it is more urgent.
+/// The checks whose findings carry a group, the best first. The finding of another check carries a group only if it is more urgent.
 static CARRIERS: [&Check; 7] = [
     &SPLIT_BRAIN,
     &QUORUM_LOST,
@@ -101,7 +101,8 @@ fn join_group<'a>(
     );
 }
 
-/// Whether the steps for a group must leave the shard of this finding alone, or the whole cluster if it has none.
+/// Whether a finding keeps its own steps. The steps for a group must then leave its shard alone, or the whole cluster if the finding
+/// has no shard.
 fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
     let is_other_cause = check.explains.contains(&NODE_FAILED.code)
         && (!check.follows_absences() || !finding.subject.nodes.is_empty());
@@ -115,8 +116,8 @@ fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
         || has_rare_repair
 }
 
-/// Whether the steps of the carrier fit the whole group. Those for a lost quorum are about all primaries. While no peer misses the nodes,
-/// it is enough to test one of them.
+/// Whether the steps of the `carrier` fit the whole group. The steps for a lost quorum do, because they are about all primaries. So
+/// do the steps for an unreachable node while no peer misses the nodes, because it is enough to test one of them.
 fn has_steps_for_all(carrier: &Check, away: &AwayNodes<'_>) -> bool {
     let is_unnoticed = carrier.is(&NODE_UNREACHABLE) && away.list().all(|node| node.flagged_by == 0);
     is_unnoticed || (carrier.steps.restores_votes && away.view.coverage.conflicting.is_empty())

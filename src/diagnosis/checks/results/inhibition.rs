@@ -30,9 +30,9 @@ pub struct AlertLabels<'a> {
     pub check: &'a Check,
     /// The configured severity.
     pub severity: Severity,
-    /// Empty if the alert concerns no single shard.
+    /// The shard of the alert; empty if it concerns no single shard.
     pub shard: &'a str,
-    /// Empty if the alert concerns no single node.
+    /// The node of the alert; empty if it concerns no single node.
     pub node: &'a str,
 }
 

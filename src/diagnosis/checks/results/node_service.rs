@@ -9,9 +9,9 @@ use rce_trackers::requests::NodeRequests;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NodeService {
     Down,
-    /// It does not reply, and nothing shows that its clients notice.
+    /// The node does not reply, and nothing shows that its clients notice.
     Silent,
-    /// It serves no writes.
+    /// The node serves no writes.
     Paused,
     Running,
 }
@@ -64,7 +64,7 @@ fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) ->
         return NodeService::Running;
     }
 
-    // If so many are silent and no peer misses them, only the exporter may be cut off.
+    // If most voters are silent and no peer misses them, only the exporter may be cut off.
     let is_unnoticed = context.view.facts.has_gossip && member.flagged_by == 0 && !member.is_busy();
     let is_seen =
         context.view.count_reachable() > 0 && !(is_unnoticed && context.find_no_majority().is_some());

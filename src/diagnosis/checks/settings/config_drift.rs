@@ -153,7 +153,8 @@ fn differs(context: &Context<'_>, name: &str, scope: SettingScope) -> bool {
     })
 }
 
-/// Whether all nodes of each version have the same value. If there is one version only, they do not.
+/// Whether the nodes of each version agree on a setting. For a setting that differs between nodes, the versions then explain the
+/// difference.
 fn depends_on_version(context: &Context<'_>, name: &str) -> bool {
     let by_version = group_by(context.replying_nodes(), Node::version);
     by_version.values().all(|nodes| nodes.iter().filter_map(|node| node.setting(name)).all_equal())
@@ -164,8 +165,8 @@ fn nodes_by_value<'a>(nodes: impl Iterator<Item = Node<'a>>, name: &str) -> Node
     group_by(reporting, |node| normalize(node.setting(name).unwrap_or_default()))
 }
 
-/// The changes after which all nodes of a group have the same value: that of the shard's primary, else that of most nodes.
-/// `VALUE` stands for one that the reader must choose, as in place of an emergency value.
+/// Returns the changes after which all nodes of a group have the same value: that of the shard's primary, or else that of most nodes.
+/// `VALUE` stands for a value that the reader must choose, for example in place of an emergency value.
 fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: SettingScope) -> Vec<SettingChange<'a>> {
     let mut groups: BTreeMap<&str, Vec<(&'a Member, String)>> = BTreeMap::new();
     for Node { member, snapshot, .. } in nodes.iter().copied() {

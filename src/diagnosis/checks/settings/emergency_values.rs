@@ -59,7 +59,8 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
     found
 }
 
-/// The most frequent other value, and whether it is too rare for a majority. Nodes may differ on purpose in what they save.
+/// Finds the most frequent value other than the emergency value. Also returns whether at most as many nodes have it as have the
+/// emergency value. Settings that protect a file get `None`, because nodes may differ on purpose in what they save.
 fn find_value_of_others<'a>(context: &Context<'a>, row: &EmergencyValue) -> Option<(&'a str, bool)> {
     if row.protects_file {
         return None;

@@ -30,7 +30,8 @@ pub(super) fn find_held_syncs(context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Whether a node may lose keys in a full sync from the `holding` one. Without shard ids, the shard of a replaced primary is unknown.
+/// Whether a node may lose keys in a full sync from the `holding` node. A replaced primary counts in any shard, because its shard is
+/// unknown without shard ids.
 fn may_wait_for(context: &Context<'_>, node: &Member, holding: &Member) -> bool {
     if node.id == holding.id {
         return false;

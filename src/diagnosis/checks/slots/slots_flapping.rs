@@ -207,7 +207,7 @@ fn find_main_stall<'a>(context: &Context<'a>, node: &Member, since: MonotonicTim
     context.history.stalls.iter().rfind(|stall| stall.node == node.id && stall.before >= since)
 }
 
-/// Whether the steps for a blocked owner fit a stall. They look for a slow command first.
+/// Whether a slow command has caused a stall. The steps for a blocked owner then fit, because they look for a slow command first.
 fn is_slow_command(stall: &Stall) -> bool {
     !stall.lacked_cpu && matches!(&stall.cause, StallCause::Command(name) if **name != *CLIENT_PAUSE)
 }

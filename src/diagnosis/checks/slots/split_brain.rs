@@ -78,7 +78,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         if is_empty { "copy its files to a safe place. It has no keys in memory" } else { "save its keys" };
     let noun = if slots.len() == 1 { "slot has" } else { "slots have" };
     let headline = format!("Split brain: {} {noun} two primaries, {winner} and {loser}.", slots.len());
-    // This finding reports that harm in the place of `commands_refused`.
+    // This finding reports the refused commands in place of `commands_refused`.
     let refusal =
         if takes_writes == Some(false) { format!(" {loser} refuses commands.") } else { String::new() };
     let details = format!(
@@ -106,9 +106,9 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         .with_map("claimants", [winner, loser].map(|node| (node, describe_claimant(context, node))));
 
     let is_demoted = is_demoted(context, loser);
-    // It may have been restarted without its keys, so its files are copied, too.
+    // The loser may have been restarted without its keys, so its files are copied, too.
     let is_emptied = find_key_shortage(loser, winner) == Some(KeyShortage::Emptied);
-    // With equal epochs, the ids decide which of them takes a higher one.
+    // With equal epochs, the ids decide which claimant takes a higher epoch, so both are endangered.
     let endangered: &[&Member] =
         if winner.config_epoch == loser.config_epoch { &[loser, winner] } else { &[loser] };
     let has_unassigned_slots = !context.view.coverage.unassigned.is_empty();

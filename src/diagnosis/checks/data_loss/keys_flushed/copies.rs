@@ -45,7 +45,7 @@ impl Place {
 /// The best kind of copy that a shard has.
 pub(super) struct Copies<'a> {
     pub(super) place: Place,
-    /// One node that has it, or all silent replicas that may.
+    /// One node that has the copy, or all silent replicas that may have it.
     pub(super) holders: Vec<&'a Member>,
 }
 

@@ -9,10 +9,11 @@ use crate::checks::prelude::*;
 use rce_cluster::model::child_process::{ChildProcess, list_replicas};
 use rce_cluster::model::formats::format_percent;
 
-/// How many times longer than usual it must have run.
+/// How many times longer than usual a save must have run to be reported.
 const FACTOR: f64 = 4.0;
-/// Bytes of memory that a child writes per second: on a fast host, and on a very slow one.
+/// Bytes of memory that a child process writes per second on a fast host.
 const FAST: f64 = 100e6;
+/// Bytes of memory that a child process writes per second on a very slow host.
 const SLOW: f64 = 2e6;
 /// Seconds that the previous save may have taken on any dataset, and still be usual.
 const MAX_USUAL_SECONDS: f64 = 3600.0;
@@ -23,14 +24,14 @@ const MAX_SILENCE: f64 = 600.0;
 pub(super) struct LongSave {
     pub(super) is_rdb: bool,
     pub(super) seconds: f64,
-    /// The seconds of the previous one.
+    /// The seconds that the previous save or rewrite took.
     pub(super) previous: Option<f64>,
-    /// The share of the keys that it has written, if it still reports its progress.
+    /// The share of the keys that the child process has written, if it still reports its progress.
     pub(super) progress: Option<f64>,
 }
 
 impl LongSave {
-    /// `None` if the node has no such child.
+    /// Finds a save or rewrite of a node that has run for too long.
     pub(super) fn find(context: &Context<'_>, node: Node<'_>) -> Option<Self> {
         let is_rdb = node.text("rdb_bgsave_in_progress") == Some("1");
         let current = if is_rdb { "rdb_current_bgsave_time_sec" } else { "aof_current_rewrite_time_sec" };
@@ -64,7 +65,7 @@ impl LongSave {
         details + "No other save, rewrite or full sync can start."
     }
 
-    /// Whether it sends a full sync or slots. `None` if a replica that may get a full sync does not reply.
+    /// Whether the child process sends a full sync or slots. Returns `None` if a replica that may get a full sync does not reply.
     pub(super) fn feeds_other_node(&self, context: &Context<'_>, node: Node<'_>) -> Option<bool> {
         if ChildProcess::find(context.view, node, &context.history.migrations) != Some(ChildProcess::Save) {
             return Some(self.is_rdb);

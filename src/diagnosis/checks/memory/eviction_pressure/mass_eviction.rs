@@ -10,7 +10,7 @@ use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 const CLIENT_LIMIT: &str = "maxmemory-clients";
 /// The percentage of `maxmemory` that the buffers of all clients may take once they are limited.
 const CLIENT_PERCENT: u64 = 10;
-/// Share of `maxmemory` from which the evicted keys have no room to return.
+/// Used share of `maxmemory` from which the evicted keys have no room to return.
 const FULL_SHARE: f64 = 0.9;
 
 pub(super) fn with_steps_for_cause(
@@ -46,14 +46,15 @@ pub(super) fn with_steps_for_cause(
     }
 }
 
-/// Whether the `maxmemory` of a node is lower than this one, and the hosts of its shard have room for the difference.
+/// Whether a node's limit is lower than `maxmemory`, and the hosts of its shard have room for the difference.
 fn has_room_for(context: &Context<'_>, node: Node<'_>, maxmemory: u64) -> bool {
     let growth = maxmemory.saturating_sub(node.maxmemory().unwrap_or(u64::MAX));
     let nodes = context.nodes_of_shard(node.member);
     growth > 0 && nodes.iter().all(|node| context.free_memory(node.member).is_some_and(|free| free >= growth))
 }
 
-/// Limits the buffers of clients on the nodes of a shard that have the setting, and no lower limit.
+/// Returns the changes that limit the buffers of clients on the nodes of a shard. Nodes that lack the setting, or already have a
+/// lower limit, are left out.
 fn limit_clients<'a>(context: &Context<'a>, primary: Node<'_>) -> Vec<SettingChange<'a>> {
     let mut changes = Vec::new();
     for node in context.nodes_of_shard(primary.member) {

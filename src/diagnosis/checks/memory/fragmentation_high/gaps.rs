@@ -14,8 +14,9 @@ const MISSES_PER_HIT: u64 = 100;
 const MAX_HALVING_SECONDS: f64 = 3600.0;
 /// The percentage of the CPU time that the steps give to slow defragmentation: the default of `active-defrag-cycle-max`.
 const FULL_EFFORT: u64 = 25;
-/// The defaults of `active-defrag-threshold-lower` and `active-defrag-ignore-bytes`.
+/// The default of `active-defrag-threshold-lower`.
 const DEFAULT_THRESHOLD_PERCENT: u64 = 10;
+/// The default of `active-defrag-ignore-bytes`.
 const DEFAULT_IGNORED_BYTES: u64 = 100 << 20;
 
 const MIN_EFFORT: &str = "active-defrag-cycle-min";

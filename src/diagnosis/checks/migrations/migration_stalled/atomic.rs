@@ -51,7 +51,7 @@ fn created_at(entries: &[LogEntry<'_>]) -> Option<WallTime> {
     entries.iter().filter_map(|(_, entry)| entry.requested_at).min()
 }
 
-/// Whether another migration takes the place of a failed one: it moves the same slots again, or keeps the source busy. Redis
+/// Whether the `other` migration takes the place of a `failed` one: it moves the same slots again, or keeps the source busy. Redis
 /// refuses a second migration from the same source, and the target retries until the first has ended.
 fn replaces(other: &[LogEntry<'_>], failed: &[LogEntry<'_>], stalled: &StalledSlots) -> bool {
     let is_later = created_at(other) > created_at(failed);

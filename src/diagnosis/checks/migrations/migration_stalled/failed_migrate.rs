@@ -6,8 +6,8 @@ use crate::checks::prelude::*;
 use rce_cluster::model::node_snapshot::command_counts::CallField;
 use rce_trackers::migrations::MigrateError;
 
-/// Changes the situation of a finding that has the roles for finishing the migration. These steps are enough if the key is on both
-/// nodes, or if the target does not import the slot.
+/// Chooses the situation whose steps remove the cause of an `error`. The finding must have the roles for finishing the migration. It
+/// stays as it is if the key is on both nodes, or if the target does not import the slot, because finishing is enough then.
 pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: Finding) -> Finding {
     let find = |role| finding.nodes_with_role(role).first().and_then(|id| context.replying_node(*id));
     let Some((owner, target)) = find(role::OWNER).zip(find(role::TARGET)) else { return finding };

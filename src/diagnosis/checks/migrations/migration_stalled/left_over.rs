@@ -19,7 +19,7 @@ pub(super) fn build_findings(context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-/// The slots, each with the node that shows it.
+/// Finds the left-over slots in one view, each with the node that shows it as open.
 fn find_in_view(view: &ClusterView) -> BTreeSet<(NodeId, OpenSlot)> {
     let mut found = BTreeSet::new();
     for member in &view.members {

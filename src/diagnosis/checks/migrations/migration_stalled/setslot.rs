@@ -57,16 +57,16 @@ fn open_slots(view: &ClusterView) -> impl Iterator<Item = (&Member, &OpenSlot)> 
     open.filter(|(member, open)| !view.is_left_over(member, open))
 }
 
-/// Whether the other node of a migration shows the slot as open, too; `None` if it does not reply. A node that is in no node
-/// table does not.
+/// Whether the other node of a migration shows the slot as open, too; `None` if that node does not reply. The answer is no for a node
+/// that is in no node table.
 fn is_open_on_other_node(view: &ClusterView, open: &OpenSlot) -> Option<bool> {
     let Some(peer) = view.member(open.peer) else { return Some(false) };
     let there = peer.cluster_nodes()?.open_slots.iter();
     Some(there.filter(|other| other.slot == open.slot).any(|other| other.direction != open.direction))
 }
 
-/// Whether a node has failed and owns no slots any more, if it had some. Before Valkey 8, a replica that took them over does not
-/// know that they are open, and the node at the other end goes on waiting for the failed one.
+/// Whether a node has failed and owns no slots. Before Valkey 8, a replica that took over its slots does not know that they are open.
+/// The node at the other end then goes on waiting for the failed node.
 fn has_failed_over(view: &ClusterView, id: NodeId) -> bool {
     view.member(id).is_some_and(|member| member.is_failed && member.slots.is_empty())
 }
@@ -144,7 +144,7 @@ pub(super) fn add_remedy(
         .in_situation("slots_left_open")
 }
 
-/// Whether no other primary marks any of these slots.
+/// Whether no primary but `node` shows any of these slots as open.
 pub(super) fn is_open_only_on(view: &ClusterView, node: &Member, slots: &SlotSet) -> bool {
     open_slots(view).all(|(other, open)| other.id == node.id || !slots.contains(open.slot))
 }

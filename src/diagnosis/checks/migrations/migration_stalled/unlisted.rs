@@ -10,7 +10,7 @@ use crate::checks::migrations::long_migrations::measure_migration;
 use crate::checks::prelude::*;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 
-/// Migrations without data for too long; and why it is unknown for others, if there are any.
+/// Finds the migrations that have had no data for too long. Also returns why that is unknown for other migrations, if there are such.
 pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<String>) {
     let atomic =
         context.history.migrations.iter().filter(|open| open.mechanism == MigrationMechanism::Atomic);

@@ -60,7 +60,8 @@ fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(Message
         (MessageKind::Announcements, rate(Pongs) - rate(ReceivedPings) - rate(ReceivedMeets)),
         (MessageKind::Modules, rate(ModuleMessages)),
         (MessageKind::Updates, rate(Updates)),
-        // Each of these brings about one ping or pong with it, and must outrank that.
+        // Each message of the following kinds causes about one ping or pong, too. It counts twice, so that it outranks that ping or
+        // pong.
         (MessageKind::Fails, 2.0 * rate(Fails)),
         (MessageKind::Elections, 2.0 * votes),
         (MessageKind::SentMeets, 2.0 * rate(Meets)),

@@ -22,7 +22,7 @@ enum FailStateReason {
     CutOff,
     SlotsMissing,
     ClockSetBack,
-    /// It may have reached a majority a moment ago. In the first poll this cannot be told from a clock that was set back.
+    /// The primary may have reached a majority a moment ago. In the first poll, this looks the same as a clock that was set back.
     Waiting,
     Unknown,
 }
@@ -51,7 +51,8 @@ impl FailStateReason {
     }
 }
 
-/// The findings about these primaries, one for each reason. A primary that refuses commands while the cluster is up has its own.
+/// Builds the findings about the primaries that keep refusing commands, one for each reason. A primary that refuses commands while
+/// the cluster is up has a finding of its own.
 pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
     if is_failover_under_way(context) {
         return Vec::new();
@@ -76,8 +77,8 @@ pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Why it is not known yet whether a primary refuses commands for longer than after a start or during a failover: it did so in its
-/// first reply already.
+/// Returns a reason for an unknown result if a primary has refused commands since its first reply. It is not known yet whether that
+/// lasts longer than after a start or during a failover.
 pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let is_older = |id| context.history.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
     let primary = context
@@ -102,7 +103,7 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
     }
 
     let failure = context.history.state_failures.get(&primary.id);
-    // It waits for some seconds after its peers are back.
+    // A primary waits for some seconds after its peers are back.
     let cause_seen_at = failure.and_then(|failure| failure.cause_seen_at);
     if cause_seen_at
         .is_some_and(|at| (f64::EPSILON..REJOIN_SECONDS).contains(&context.view.polled_at.seconds_since(at)))
@@ -147,7 +148,7 @@ fn build_finding(context: &Context<'_>, reason: FailStateReason, refusing: &[&Me
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
     let headline = format!("Commands refused: {who} {refused} (cluster_state:fail).");
     let details = format!("Likely cause: {description}{duration}.{way_out}");
-    // Checks that name the cause of these two may concern other shards.
+    // These two reasons concern the whole cluster, because the checks that name their cause may be about other shards.
     let subject = match reason {
         FailStateReason::CutOff | FailStateReason::SlotsMissing => Subject::cluster(),
         _ => Subject::nodes(refusing),

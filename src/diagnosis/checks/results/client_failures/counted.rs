@@ -15,11 +15,12 @@ const REPEATED: [&str; 2] = ["CLUSTERDOWN", "LOADING"];
 /// The errors of a replica while it, or its primary, restarts.
 const PASSING: [&str; 2] = ["LOADING", "MASTERDOWN"];
 
-/// Share of its `TRYAGAIN` replies that the requests missing on a node must reach to show that clients do not repeat them.
+/// Clients are taken not to repeat requests after `TRYAGAIN` if the requests missing on a node reach this share of those replies.
 const NOT_REPEATED: f64 = 0.75;
 
-/// Share of the successful requests that must be missing, and errors for each missing one, to show that clients try again.
+/// Share of the successful requests that must be missing to show that clients try again.
 const MIN_FALL: f64 = 0.1;
+/// Errors for each missing request from which clients are taken to try again.
 const MIN_ATTEMPTS: f64 = 1.5;
 
 /// Adds the errors and the failing redirects of a node that replies.
@@ -49,7 +50,8 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     all.is_confirmed |= refused > 0.0 || requests.has_notable_errors();
 }
 
-/// The share of the errors that are certainly different requests, if far fewer successful ones are missing. Clients try again then.
+/// Detects that clients repeat their failed requests: there are far more errors than missing successful requests. Returns the share
+/// of the errors that are certainly different requests, or `None` without such repetitions.
 fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) -> Option<f64> {
     let fall = before.likely - latest.successful;
     let chance = 2.0 * compute_deviation(before.likely, latest.seconds);

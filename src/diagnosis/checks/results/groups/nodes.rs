@@ -15,8 +15,8 @@ const MIN_GAP: f64 = 5.0;
 const MAX_PLACES: usize = 3;
 const MAX_NAME_LENGTH: usize = 100;
 
-/// Returns the groups of at least two nodes. The nodes on one side of a partition stay together. Nodes of which nobody
-/// knows when they left are in no group. All split brains are in one, because one repair of the network can end them all.
+/// Returns the groups of at least two nodes. The nodes on one side of a partition stay together. A node is in no group if nobody
+/// knows when it left. All split brains are in one group, because one repair of the network can end them all.
 pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     let view = context.view;
     let main = view.find_main_group();

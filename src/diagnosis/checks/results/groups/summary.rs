@@ -120,7 +120,8 @@ fn describe_losses(
     }
 }
 
-/// The dead shards that have a node in the group. Without a quorum, no other finding reports a shard that died earlier, so all count.
+/// Describes the dead shards that have a node in the group. Without a quorum, all dead shards count, because no other finding then
+/// reports a shard that died earlier.
 fn find_dead_shards(away: &AwayNodes<'_>, is_quorum_lost: bool) -> Option<DeadShards> {
     let view = away.view;
     let is_in_group = |owner: &Member| {

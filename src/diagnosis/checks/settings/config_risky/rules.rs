@@ -183,7 +183,8 @@ fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
     Some(Risk::with_changes(why, change_on_all(&[node], NODE_TIMEOUT, safe)))
 }
 
-/// A primary that takes over has one replica less until the old one returns.
+/// Finds the risk that a primary needs all of its replicas to accept writes. A replica that takes over has one replica less until the
+/// old primary returns.
 fn find_min_replicas_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let wanted = node.snapshot.required_replicas()?;
     let replicas = replicas_of(context.view, node.member).count() as u64;
