@@ -15,7 +15,7 @@ pub use queried_settings::QUERIED_SETTINGS;
 pub use replies::{ClassifiedReplies, CommandReply, Replies};
 pub use reply_format::ReplyFormat;
 
-/// What the permission for CONFIG GET allows besides. No ACL rule limits it to some settings.
+/// The warning about what else the permission for CONFIG GET allows. No ACL rule limits that command to some settings.
 pub const CONFIG_GET_WARNING: &str =
     "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
 

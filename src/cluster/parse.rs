@@ -319,7 +319,7 @@ impl Parser<'_> {
     /// All commands that have a reply, and whether it could be used.
     fn list_executed_commands(&self) -> Vec<CommandExecution> {
         let replies = &self.replies.command_replies;
-        // With room for those that are taken from the previous poll.
+        // The list has room for the commands that are later taken from the previous poll.
         let mut executions = Vec::with_capacity(replies.len() + CommandId::KEPT_PARSED.len());
         for reply in replies {
             let failed =

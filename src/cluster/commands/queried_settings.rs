@@ -3,7 +3,7 @@
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
 pub const QUERIED_SETTINGS: [&str; 60] = [
-    // It must stay the first one: captures name the file of the reply after it.
+    // `appendonly` must stay the first name, because captures name the file of the reply after it.
     "appendonly",
     "active-defrag-cycle-min",
     "active-defrag-ignore-bytes",

@@ -14,11 +14,11 @@ const MAX_LEAD: f64 = 60.0;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChildProcess {
-    /// It writes an RDB file, to the disk or to a backup tool.
+    /// The child writes an RDB file, to the disk or to a backup tool.
     Save,
     AofRewrite,
     FullSync,
-    /// It sends the keys of an atomic slot migration.
+    /// The child sends the keys of an atomic slot migration.
     Migration,
     Module,
 }
@@ -32,19 +32,19 @@ const CHILD_PROCESSES: [(&str, ChildProcess); 4] = [
 ];
 
 impl Node<'_> {
-    /// Its child process, as INFO names it. [`ChildProcess::find`] tells the kinds of saves apart.
+    /// The child process of the node, as INFO names it. [`ChildProcess::find`] tells the kinds of saves apart.
     pub fn find_child_process(&self) -> Option<ChildProcess> {
         CHILD_PROCESSES.iter().find(|(field, _)| self.text(field) == Some("1")).map(|(_, child)| *child)
     }
 
-    /// Whether it has a child process, which shares its memory to write a file or to feed another node.
+    /// Whether the node has a child process, which shares its memory to write a file or to feed another node.
     pub fn has_child_process(&self) -> bool {
         self.find_child_process().is_some()
     }
 }
 
 impl ChildProcess {
-    /// `None` if the node has no child. `migrations` are all that are open.
+    /// Finds what the child process of a node is for; `None` if it has no child. `migrations` are all open migrations.
     pub fn find(view: &ClusterView, node: Node<'_>, migrations: &[OpenMigration]) -> Option<Self> {
         Some(match node.find_child_process()? {
             Self::Save if migrations.iter().any(|open| is_sending_slots(view, node, open)) => Self::Migration,
@@ -72,13 +72,14 @@ pub fn list_replicas<'a>(view: &'a ClusterView, node: Node<'_>) -> impl Iterator
     view.followers(id).chain(pasted.filter(move |other| other.id != id && other.primary.is_none()))
 }
 
-/// Only the replica shows that a child sends a full sync.
+/// Whether a replica receives a full sync. Only the replica shows that the child process of its primary sends one.
 fn is_in_full_sync(replica: &Member) -> bool {
     replica.link().is_some_and(|link| link.sync_in_progress)
 }
 
-/// Redis sends slots from an RDB child that reports no progress. Valkey has a field for that child. A migration waits for a save
-/// that began before it.
+/// Whether the RDB child process of a node sends the slots of this migration. Redis sends slots from an RDB child that reports no
+/// progress, while Valkey has a field of its own for that child. A save that began before the migration is a real save, for which the
+/// migration waits.
 fn is_sending_slots(view: &ClusterView, node: Node<'_>, open: &OpenMigration) -> bool {
     let active_migrations = node.member.cluster_info().and_then(|info| info.active_migrations);
     let takes_part = active_migrations.is_some_and(|count| count > 0);

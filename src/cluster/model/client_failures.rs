@@ -23,7 +23,7 @@ pub struct Outage {
     pub slots_by_reason: ByReason<u32>,
     /// The requests per second that their nodes got before the fault. No server counts them now.
     pub(crate) rate: f64,
-    /// By how much that rate may be too high, and too low.
+    /// By how much `rate` may be too high. The next field is by how much it may be too low.
     #[serde(default)]
     below: f64,
     #[serde(default)]
@@ -51,13 +51,14 @@ impl Outage {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct BriefGaps {
     pub slots: u32,
-    /// The length of the longest. Like the next field, it is negative if missed polls have stood for more time than a stall took.
+    /// The length of the longest gap. It and `unserved` are negative if missed polls have stood for more time than a stall took.
     pub seconds: f64,
     /// Slots times seconds.
     pub unserved: ByReason<f64>,
 }
 
-/// Some shards, each as the sixty-fourth of all slots in which its first slot lies. A failover does not change that.
+/// A set of shards, with one bit for each sixty-fourth of all slots. A shard has the bit of its first slot, which a failover does not
+/// change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shards(u64);
 
@@ -77,20 +78,20 @@ impl Shards {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct FailedRequests {
     pub rate: f64,
-    /// The part of that rate with which replicas refuse reads during a restart.
+    /// The part of `rate` with which replicas refuse reads during a restart.
     #[serde(default)]
     pub passing_rate: f64,
     /// The errors that servers have counted.
     pub counted: f64,
-    /// Those of them that may belong to the same request as another one.
+    /// The errors in `counted` that may belong to the same request as another error.
     #[serde(default)]
     pub repeats: f64,
     /// The requests that hang or do not arrive, by comparison with the rate before the fault.
     pub missing: f64,
-    /// How many of them are missing at least.
+    /// The lower limit of `missing`.
     #[serde(default)]
     pub certain: f64,
-    /// How many more may be missing.
+    /// How many more requests than `missing` may be missing.
     pub margin: f64,
     /// Whether the errors began before the previous poll. The counts by command are read one poll after the first error.
     pub is_late: bool,
@@ -124,7 +125,8 @@ impl FailedRequests {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeouts {
     pub are_possible: bool,
-    /// Whether their number has no upper limit. It has one if only stalls hold up requests, because those have a length.
+    /// Whether the number of timeouts has no upper limit. It has a limit if only stalls hold up requests, because a stall has a
+    /// length.
     pub are_unlimited: bool,
 }
 
@@ -148,7 +150,7 @@ pub struct ClientFailures {
     /// The commands per second of all nodes before the fault, or now if there is none.
     #[serde(default)]
     pub wanted: f64,
-    /// The part of them on which the estimates rest.
+    /// The part of `wanted` on which the estimates rest.
     #[serde(default)]
     pub assumed: f64,
     /// Whether many of these commands may be parts of scripts or transactions.
@@ -200,7 +202,7 @@ impl ClientFailures {
         silent & blocked != 0 && silent & !(blocked | later.silent_shards.0) == 0
     }
 
-    /// Whether a `later` poll proves that they have served their clients.
+    /// Whether a `later` poll proves that the silent owners have served their clients.
     pub fn was_working(&self, later: &Self) -> bool {
         self.silent_shards.0 != 0 && self.silent_shards.0 & !later.working.0 == 0
     }

@@ -14,7 +14,7 @@ use super::time::{MonotonicTime, WallTime};
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct NodeId([u8; 20]);
 
-/// The order of the bytes. Comparing them as two numbers needs no call.
+/// Orders ids by their bytes. The bytes are compared as two numbers, which needs no function call.
 impl Ord for NodeId {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
@@ -112,7 +112,7 @@ pub struct NodeRow {
     pub bus_port: u16,
     /// Announced host name (7.0 and later), after the comma in column 2.
     pub hostname: Option<Arc<str>>,
-    /// `None` during the handshake, or if the role is unknown.
+    /// The role of the node; `None` during the handshake, or if the role is unknown.
     pub role: Option<Role>,
     /// Flags `fail?` and `fail`.
     pub failure_flag: FailureFlag,
@@ -186,7 +186,7 @@ pub struct DoubtfulLink {
     /// When a ping was sent whose pong is overdue.
     pub(crate) unanswered_ping: Option<WallTime>,
     pub(crate) last_pong: WallTime,
-    /// Whether the clock was set back since that pong.
+    /// Whether the last pong is in the future, because the clock was set back since.
     pub(crate) is_pong_in_future: bool,
 }
 

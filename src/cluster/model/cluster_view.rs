@@ -139,14 +139,14 @@ pub struct FailedSeed {
 /// A distinct node table, with the members that report it.
 #[derive(Clone, Debug)]
 pub struct ReportedTable {
-    /// The table.
+    /// The node table that these members report.
     pub table: Arc<NodeTable>,
     /// Indices into `members`, ascending.
     pub reported_by: Vec<usize>,
 }
 
 impl ClusterView {
-    /// Why a result about all nodes is unknown, if the exporter had no file descriptors for some.
+    /// Returns why a result about all nodes is unknown, if the exporter had no file descriptors for some nodes.
     #[doc(hidden)]
     pub fn find_lack_of_files(&self) -> Option<String> {
         self.out_of_files.first().map(|error| format!("not all nodes were queried ({error})"))

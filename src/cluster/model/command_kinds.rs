@@ -107,8 +107,8 @@ impl CommandName {
         self.0.kind == CommandKind::Script
     }
 
-    /// Whether it is a request that a primary sends to its replicas, and to the target of an atomic migration. They count it like
-    /// that of a client. A command that is not known to write counts as a read.
+    /// Whether the command is a request that a primary sends to its replicas, and to the target of an atomic migration. These nodes
+    /// count it like the request of a client. A command that is not known to write counts as a read.
     pub fn is_replicated(&self) -> bool {
         self.0.is_replicated && self.is_request()
     }
@@ -118,7 +118,7 @@ impl CommandName {
         self.0.kind == CommandKind::Request && self.0.is_allowed_in_scripts
     }
 
-    /// Whether a clone of it exists.
+    /// Whether a clone of this name exists.
     pub(crate) fn is_shared(&self) -> bool {
         Arc::strong_count(&self.0) > 1
     }

@@ -12,7 +12,7 @@ pub fn replace_control_characters(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// The same for a text of several lines, which keeps its line feeds and tabs.
+/// Like `replace_control_characters`, for a text of several lines. It keeps the line feeds and tabs.
 pub fn replace_in_lines(text: &str) -> String {
     let is_kept = |c: char| matches!(c, '\n' | '\t') || !is_misleading(c);
     text.replace("\r\n", "\n")

@@ -141,8 +141,8 @@ impl CloseReason {
     }
 }
 
-/// The latest events. Findings, slot moves with incidents of single nodes, settings, and all other events have separate limits, so
-/// that neither a finding that toggles in every poll nor a long resharding removes the last failover from the log.
+/// The latest events, in four groups with separate limits: findings, slot moves and incidents of single nodes, settings, and all
+/// others. So neither a finding that toggles in every poll nor a long resharding removes the last failover from the log.
 #[derive(Clone, Debug, Default)]
 pub struct EventLog {
     rings: [VecDeque<Arc<LoggedEvent>>; 4],
@@ -182,7 +182,7 @@ impl EventLog {
         stalls.filter(|stall| stall.explains(failover_seen_at)).max_by(|a, b| a.seconds.total_cmp(&b.seconds))
     }
 
-    /// The same for the event of a failover; `None` for other events.
+    /// Finds the stall that explains the event of a failover; `None` for other events.
     #[doc(hidden)]
     pub fn find_cause_of_failover(&self, record: &LoggedEvent) -> Option<&Stall> {
         let Event::TopologyChanged(NodeChange { change: TopologyChange::Failover { before_id, .. }, .. }) =
@@ -212,7 +212,7 @@ impl EventLog {
             && self.rings.iter().flatten().any(is_its_failover)
     }
 
-    /// The events that one poll has shown, if it is the last one.
+    /// Lists the events of the poll at this time, which must be the last poll.
     #[doc(hidden)]
     pub fn list_seen_at(&self, at: MonotonicTime) -> Vec<&LoggedEvent> {
         let mut all = Vec::new();

@@ -23,7 +23,7 @@ impl Eviction {
         }
     }
 
-    /// `None` if the server does not report its policy.
+    /// Reads the policy in INFO; `None` if the server does not report it.
     pub fn from_info(info: &Info) -> Option<Self> {
         info.text("maxmemory_policy").map(Self::parse)
     }

@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GapReason {
-    /// They have no owner that runs and has loaded its data.
+    /// The slots have no owner that runs and has loaded its data.
     NoOwner,
-    /// Their owner replies to PING too late or not at all.
+    /// The owner replies to PING too late or not at all.
     SlowOwner,
-    /// Their owner reports `cluster_state:fail`.
+    /// The owner reports `cluster_state:fail`.
     ClusterDown,
-    /// Their owner has paused writes.
+    /// The owner has paused writes.
     WritesPaused,
 }
 

@@ -59,7 +59,7 @@ pub struct Impact {
 }
 
 impl Impact {
-    /// Whether any slots or commands have its effect.
+    /// Whether the effect concerns any slots or commands.
     #[doc(hidden)]
     pub fn is_present(&self) -> bool {
         self.slots_ratio > 0.0 || self.commands.is_some_and(|share| share.ratio > 0.0)

@@ -37,7 +37,8 @@ pub struct Info {
     /// End of each value.
     ends: Box<[u32]>,
     layout: Arc<InfoLayout>,
-    /// Each tracker reads these three to detect a restart or a reset, so they are parsed only once. The trackers share the id.
+    /// Each tracker reads this field and the next two to detect a restart or a reset, so they are parsed only once. The trackers
+    /// share the run id.
     pub(super) run_id: Option<Arc<str>>,
     pub(super) uptime: Option<u64>,
     pub(super) commands: Option<u64>,

@@ -34,9 +34,9 @@ pub enum MigrationStatus {
     Running,
     /// The target owns the slots now.
     Succeeded,
-    /// It ended without effect.
+    /// The migration ended without effect.
     Failed,
-    /// It was cancelled.
+    /// The migration was cancelled.
     Cancelled,
 }
 

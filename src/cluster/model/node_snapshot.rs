@@ -61,7 +61,7 @@ pub struct NodeSnapshot {
     /// Whether that table has probably changed, and the poll had no time to read it again.
     #[doc(hidden)]
     pub is_table_outdated: bool,
-    /// The last pongs of its node table, after the daemon has taken them out of that.
+    /// The last pongs of the node table, once the daemon has moved them out of `cluster_nodes` to share them between polls.
     #[doc(hidden)]
     pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
     /// The doubtful links of its node table, ascending by id; `None` if there are none.
@@ -73,7 +73,7 @@ pub struct NodeSnapshot {
     pub bus_links: CommandResult<BusLinks>,
     /// `CONFIG GET` of selected settings
     pub settings: CommandResult<Arc<Settings>>,
-    /// Lets [`Self::setting`] find them faster. It is ignored if `settings` was replaced.
+    /// An index that lets [`Self::setting`] find the settings faster. It is ignored if `settings` was replaced.
     #[doc(hidden)]
     pub setting_index: Option<Arc<SettingIndex>>,
     /// `CLUSTER GETSLOTMIGRATIONS` (Valkey 9) or `CLUSTER MIGRATION STATUS ALL` (Redis 8.4 and later)
@@ -88,10 +88,10 @@ pub struct NodeSnapshot {
     pub latency_events: CommandResult<Vec<LatencyEvent>>,
     /// `INFO commandstats`; not queried with every poll
     pub command_stats: CommandResult<Arc<Info>>,
-    /// The numbers in them; `None` if they are missing.
+    /// The numbers in `command_stats`; `None` if these are missing.
     #[doc(hidden)]
     pub command_counts: Option<Arc<CommandCounts>>,
-    /// `queried_at` of the poll that read them; `None` if they are missing.
+    /// `queried_at` of the poll that read `command_stats`; `None` if these are missing.
     #[doc(hidden)]
     pub command_stats_at: Option<MonotonicTime>,
     /// `INFO latencystats` (opt-in; 7.0 and later)

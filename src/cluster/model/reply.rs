@@ -86,7 +86,7 @@ impl Reply {
         }
     }
 
-    /// The same if it is zero or more.
+    /// The value of an integer reply, or of a bulk reply with an integer, if it is zero or more.
     pub fn unsigned(&self) -> Option<u64> {
         u64::try_from(self.int()?).ok()
     }

@@ -67,7 +67,7 @@ pub struct Instruction {
 pub struct ServiceFacts {
     /// The service; [`SELF_HOSTED`] if none was configured or recognised.
     pub service: &'static Service,
-    /// As in [`Service`], unless replies show or the configuration sets something else. So are the next ones.
+    /// As in [`Service`], unless replies show or the configuration sets something else. That also holds for the next four fields.
     pub can_grant_rights: bool,
     /// As in [`Service`].
     pub addresses_are_hosts: bool,

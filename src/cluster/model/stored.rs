@@ -32,7 +32,7 @@ impl<'de> Deserialize<'de> for SlotSet {
     }
 }
 
-/// A time is an object of its own, so that [`shift_times`] finds it.
+/// A stored time. It is a JSON object of its own, so that [`shift_times`] finds it.
 #[derive(Serialize, Deserialize)]
 struct StoredTime {
     micros: u64,

@@ -81,7 +81,7 @@ fn parse_ordinal(text: &str) -> Option<u32> {
     number.bytes().all(|byte| byte.is_ascii_digit()).then(|| number.parse().ok())?
 }
 
-/// Deserialises a single value as text; and says what it was, if it was no text.
+/// Deserialises a single value as text. If the value was no text, it also returns words for its type, such as `a number`.
 fn scalar<'de, D: Deserializer<'de>>(from: D) -> Result<(String, Option<&'static str>), D::Error> {
     let value = Value::deserialize(from)?;
     let kind = match value.kind {

@@ -34,9 +34,9 @@ pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
 /// The clients with the flag `b` in CLIENT LIST.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BlockedClients {
-    /// Those in commands that only a pause holds up.
+    /// The clients in commands that only a pause holds up.
     pub paused: u64,
-    /// Those in other commands, which may block by design.
+    /// The clients in other commands, which may block by design.
     pub waiting: u64,
 }
 

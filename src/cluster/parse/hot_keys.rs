@@ -27,7 +27,8 @@ pub(super) fn parse_hot_keys(reply: &Reply) -> Result<Vec<HotKey>, ParseError> {
     Ok(keys.into_iter().take(MAX_KEYS).collect())
 }
 
-/// A flat list of names and CPU times. The times are those of every n-th command, the total is that of all commands.
+/// Parses the reply of Redis, which has a flat list of names and CPU times. Those times are sampled from every n-th command, while
+/// the total is that of all commands.
 fn parse_redis(map: &Reply) -> Vec<HotKey> {
     let number = |name| map.get(name).and_then(Reply::int).unwrap_or(0).max(1) as f64;
     let all = number("all-commands-all-slots-us") / number("sample-ratio");

@@ -50,14 +50,14 @@ fn read_name(reply: Option<&Reply>) -> String {
 /// An entry of the slow log, without the arguments of its command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SlowCommand {
-    /// The number of entries that the process has logged before it.
+    /// The number of entries that the process has logged before this one.
     pub id: u64,
     /// When the command ended, by the server's clock, in whole seconds.
     pub ended_at: WallTime,
     pub seconds: f64,
     /// Its name in INFO commandstats; `None` if that has no such command.
     pub name: Option<Box<str>>,
-    /// Empty if the client has set no name.
+    /// The name of the client; empty if it has set none.
     pub client_name: String,
     pub client_address: String,
 }

@@ -10,7 +10,7 @@ use crate::model::formats::{format_bytes, format_keys};
 use crate::model::info::{Info, sum_databases};
 use crate::model::plural::format_count;
 
-/// The memory of a full cache differs from its limit by up to this part of it, also on its replicas.
+/// The memory of a full cache differs from its limit by up to this fraction (20 means a twentieth), also on its replicas.
 const FULL_MARGIN: u64 = 20;
 
 /// The memory of a server, as it compares that with its limit.
@@ -21,7 +21,7 @@ pub struct MemoryUse {
     /// `maxmemory`; `None` without a limit.
     pub limit: Option<u64>,
     pub eviction: Eviction,
-    /// All its keys, and those with a TTL.
+    /// The number of all keys, and the number of keys with a TTL.
     pub keys: (u64, u64),
     /// The configured `limits.memory_used_ratio`; `None` for the default.
     pub allowed_ratio: Option<f64>,
@@ -43,28 +43,29 @@ impl MemoryUse {
         Some(Self { allowed_ratio: view.memory_used_ratio, ..Self::from_info(member.info()?)? })
     }
 
-    /// Whether it deletes any key at its limit.
+    /// Whether the server can evict any key at its limit.
     pub fn can_evict(self) -> bool {
         self.eviction.measure_share(self.keys) > 0.0
     }
 
-    /// Whether eviction frees too little at its limit, as `memory_exhaustion` judges that.
+    /// Whether eviction frees too little at the limit, as `memory_exhaustion` judges that.
     pub fn refuses_when_full(self) -> bool {
         let allowed = self.allowed_ratio.unwrap_or_else(|| Limits::default().memory_used_ratio);
         !self.can_evict() || 1.0 - self.eviction.measure_share(self.keys) > allowed
     }
 
-    /// The bytes that it can store before it reaches its limit; `None` without a limit.
+    /// The bytes that the server can store before it reaches its limit; `None` without a limit.
     pub fn measure_room(self) -> Option<u64> {
         Some(self.limit?.saturating_sub(self.used))
     }
 
-    /// Whether it is at its limit, or above it.
+    /// Whether the server is within a twentieth of its limit, or above it.
     pub fn is_full(self) -> bool {
         self.limit.is_some_and(|limit| self.used >= limit - limit / FULL_MARGIN)
     }
 
-    /// Whether its keys do not fit. `earlier` is the limit under which they were stored, if that is known: they fit into the same one.
+    /// Whether the keys do not fit under the limit. `earlier` has the limit under which they were stored, if that is known. Keys
+    /// always fit under that limit, or a higher one.
     pub fn is_overfull(self, earlier: Option<Self>) -> bool {
         let Some(limit) = self.limit else { return false };
         match earlier {
@@ -93,7 +94,7 @@ impl MemoryUse {
 /// A way in which a replica would serve worse than its primary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Weakness {
-    /// Whether it lacks keys, or would delete some. Otherwise it would refuse clients.
+    /// Whether the replica lacks keys, or would delete some. Otherwise it would refuse clients.
     pub(crate) loses_keys: bool,
     /// One sentence with the node and the values.
     pub text: String,
@@ -155,7 +156,8 @@ fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Me
     Some(Weakness { loses_keys: own.can_evict(), text })
 }
 
-/// After a handover the shard has as many replicas as before.
+/// Describes that a replica would refuse writes as a primary, because of its `min-replicas-to-write`. After a handover, the shard has
+/// as many replicas as before.
 fn find_lack_of_replicas(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
     let wanted = replica.snapshot.as_ref()?.required_replicas()?;
     let linked = replicas_in_sync(view, primary).count();

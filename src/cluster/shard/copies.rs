@@ -10,8 +10,8 @@ use crate::shard::{Histories, is_most_lost};
 pub const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
 
 impl Member {
-    /// Whether it is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica whose
-    /// link is broken may have keys that were deleted since, perhaps by mistake.
+    /// Whether this node is known to have all keys of a `replica` that replies. Equal numbers of keys do not show that. A replica
+    /// whose link is broken may have keys that were deleted since, perhaps by mistake.
     #[doc(hidden)]
     pub fn has_keys_of(&self, replica: &Self) -> bool {
         let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
@@ -20,19 +20,20 @@ impl Member {
             && (is_in_sync || (replica.keys() <= self.keys() && !self.has_run_flush()))
     }
 
-    /// Whether a replica receives its writes. One that was cut off still reports its link to a process that has ended since.
+    /// Whether a `replica` receives the writes of this node. Its link alone does not show that: a replica that was cut off still
+    /// reports its link to a process that has ended since.
     #[doc(hidden)]
     pub fn is_replicated_by(&self, replica: &Self) -> bool {
         replica.is_link_up() && self.has_history_of(replica)
     }
 
-    /// Whether a replica receives its writes, and no peer flags that replica.
+    /// Whether a `replica` receives the writes of this node, and no peer flags that replica.
     #[doc(hidden)]
     pub fn is_followed_by(&self, replica: &Self) -> bool {
         self.is_replicated_by(replica) && replica.flagged_by == 0
     }
 
-    /// Whether all writes that a replica has applied are a part of its replication history.
+    /// Whether all writes that a `replica` has applied are a part of this node's replication history.
     #[doc(hidden)]
     pub fn has_history_of(&self, replica: &Self) -> bool {
         let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
@@ -43,7 +44,7 @@ impl Member {
         has(&replica.replid) || (reaches(replica, &replica.replid2, offset) && has(&replica.replid2))
     }
 
-    /// Whether it has run a flush since it was started.
+    /// Whether the node has run a flush since it was started.
     #[doc(hidden)]
     pub fn has_run_flush(&self) -> bool {
         self.count_calls(&FLUSHES) > 0
@@ -102,9 +103,10 @@ fn reaches(node: &Replication, id: &str, offset: u64) -> bool {
 /// Why a primary has fewer than half of the keys of a replica that does not receive its writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyShortage {
-    /// It has another replication history, or no key at all.
+    /// The primary has another replication history, or no key at all.
     Emptied,
-    /// It has all writes of the replica, so clients have deleted the keys since. Only a person knows whether that was a mistake.
+    /// The primary has all writes of the replica, so clients have deleted the keys since. Only a person knows whether that was a
+    /// mistake.
     Deleted,
 }
 

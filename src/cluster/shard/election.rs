@@ -12,7 +12,7 @@ use crate::model::plural::{format_count, format_count_with};
 pub enum Promotion {
     /// Nothing known prevents it.
     Possible,
-    /// It is not possible.
+    /// Something prevents the promotion.
     Blocked(PromotionBlocker),
     /// The replica does not reply to this exporter, and no peer flags it.
     Unknown,

@@ -54,7 +54,8 @@ pub fn measure_lag(view: &ClusterView, replica: &Member) -> u64 {
     offsets.map_or(0, |(written, copied)| written.saturating_sub(copied))
 }
 
-/// A new primary does not go on with a migration, and may not even know of it. Marks that nothing moves any more do no harm.
+/// Describes the migration that a handover to this replica would break. A new primary does not go on with a migration, and may not
+/// even know of it. Left-over open slots, which nothing moves any more, do no harm.
 fn describe_broken_migration(
     view: &ClusterView,
     replica: &Member,

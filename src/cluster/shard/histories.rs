@@ -9,7 +9,7 @@ use crate::model::node_snapshot::Replication;
 pub struct Histories<'a>([(&'a str, Option<u64>); 2]);
 
 impl<'a> Histories<'a> {
-    /// Servers report the first offset that they lack of their former history.
+    /// Creates the two histories. For the former one, servers report the `next` offset, which is the first that they lack.
     fn new(present: (&'a str, Option<u64>), former_id: &'a str, next: Option<u64>) -> Self {
         Self([present, (former_id, next.and_then(|next| next.checked_sub(1)))])
     }

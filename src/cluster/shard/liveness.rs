@@ -9,17 +9,17 @@ use crate::model::errors::QueryError;
 /// What is known about a node that would be replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// It replies.
+    /// The node replies.
     Replying,
-    /// It replies, but has lost the majority, and refuses clients.
+    /// The node replies, but has lost the majority, and refuses clients.
     CutOff,
-    /// A script blocks it.
+    /// A script blocks the node.
     Busy,
-    /// It runs, but cannot be examined: it loads its data, or refuses the connection or the login.
+    /// The node runs, but cannot be examined: it loads its data, or refuses the connection or the login.
     Unreadable,
-    /// It does not reply here, but other nodes have not lost it.
+    /// The node does not reply here, but other nodes have not lost it.
     SeenByPeers,
-    /// It replies to nobody, and may still run.
+    /// The node replies to nobody, and may still run.
     Silent,
     /// No process with its id is at its address.
     Stopped,
@@ -54,7 +54,8 @@ pub fn is_dead_shard(view: &ClusterView, primary: &Member) -> bool {
     is_dead(primary) && view.followers(primary.id).all(is_dead) && find_winner(view, primary).is_none()
 }
 
-/// The flag FAIL is no proof: it stays for a while after a primary has returned. So the node must itself miss a peer that runs.
+/// Whether a node is cut off from the majority and refuses clients. The flag FAIL is no proof, because it stays for a while after a
+/// primary has returned. So the node must itself miss a peer that runs.
 fn has_lost_majority(view: &ClusterView, member: &Member) -> bool {
     let mut running = view.members.iter().filter(|peer| peer.is_up());
     view.find_presence(member) == Presence::CutOff
@@ -62,7 +63,8 @@ fn has_lost_majority(view: &ClusterView, member: &Member) -> bool {
         && running.any(|peer| member.row_of(peer.id).is_some_and(NodeRow::is_flagged))
 }
 
-/// A bus link to a silent host looks connected, so a closed link counts only if the host refuses connections.
+/// Whether some peer has not lost the node. A bus link to a silent host looks connected, so a closed link counts only if the host
+/// refuses connections.
 fn is_seen_by_peers(view: &ClusterView, member: &Member, is_stopped: bool) -> bool {
     let mut rows = view.matching_peer_rows(member.id, |row| !row.is_flagged() && row.address.is_some());
     !member.is_failed

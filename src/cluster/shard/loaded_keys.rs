@@ -34,7 +34,7 @@ pub fn count_keys_at_start(node: &Member) -> Option<u64> {
         return Some(keys.saturating_add(snapshot.unsigned("rdb_last_load_keys_expired").unwrap_or(0)));
     }
 
-    // Redis 6.2 does not count them.
+    // Redis 6.2 does not count the loaded keys.
     let has_had_none = node.keys() == Some(0) && node.count_calls(&DELETING_COMMANDS) == 0;
     let saves_nothing = Persistence::from_snapshot(snapshot) == Some(Persistence::Nothing);
     (has_had_none || saves_nothing || node.has_aof()).then_some(0)

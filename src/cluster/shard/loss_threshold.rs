@@ -6,7 +6,7 @@ pub fn is_most_lost(keys_before: u64, keys_now: u64) -> bool {
     keys_now < keys_before.div_ceil(2)
 }
 
-/// Fewer missing keys are no loss: clients delete as many between two polls.
+/// The fewest missing keys that count as a loss. Clients can delete fewer between two polls.
 pub const MIN_LOST_KEYS: u64 = 100;
 
 /// Whether so few keys after a change of their holder are a loss.

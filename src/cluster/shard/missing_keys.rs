@@ -16,7 +16,7 @@ pub struct MissingKeys {
 }
 
 impl MissingKeys {
-    /// Describes them as the words after the name of the replica.
+    /// Describes the missing keys, as the words after the name of the replica.
     pub fn describe(self) -> String {
         let own = format_with_commas(self.on_replica);
         format!("has only {own} of the {} of its primary", format_keys(self.on_primary))

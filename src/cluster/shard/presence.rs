@@ -8,11 +8,11 @@ use crate::model::cluster_view::{ClusterView, Member};
 /// How far a node can be reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
-    /// It replies, and reaches its peers.
+    /// The node replies, and reaches its peers.
     Connected,
-    /// It replies to the exporter, but it does not reach most of its peers.
+    /// The node replies to the exporter, but does not reach most of its peers.
     CutOff,
-    /// It does not reply, and may still run: frozen, blocked, or behind a network that drops packets.
+    /// The node does not reply, and may still run: frozen, blocked, or behind a network that drops packets.
     Silent,
     /// Its host refuses the connection, or another server has its address. Only its files are left.
     Stopped,

@@ -1,4 +1,5 @@
-//! Ranks the replicas that could take over. A step names the first one, and `repair promote` never refuses that for another one.
+//! Ranks the replicas that could take over. A step names the first replica, and `repair promote` never refuses it in favour of
+//! another.
 
 use std::cmp::{Ordering, Reverse};
 

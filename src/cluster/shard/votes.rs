@@ -8,7 +8,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 /// Some of the voting primaries, and how many of them an election needs.
 #[derive(Clone, Debug)]
 pub struct Votes {
-    /// Ascending.
+    /// The ids of the voters, ascending.
     voters: Vec<NodeId>,
     needed: usize,
 }
@@ -113,7 +113,7 @@ impl Votes {
         self.needed.saturating_sub(self.count())
     }
 
-    /// Whether they are enough for an election.
+    /// Whether these votes are enough for an election.
     pub fn has_quorum(&self) -> bool {
         self.count_missing() == 0
     }

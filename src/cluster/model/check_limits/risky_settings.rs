@@ -14,7 +14,7 @@ pub const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
 const ALL: [&str; 6] =
     [MAXMEMORY, BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, NODE_TIMEOUT, MIN_REPLICAS, VALIDITY_FACTOR];
 
-/// One item of the list. As a type of its own, its error has the index of the item.
+/// One item of the list. It is a type of its own, so that an error names the index of the item.
 struct Name(String);
 
 impl<'de> Deserialize<'de> for Name {

@@ -159,9 +159,11 @@ fn to_failed_seed(snapshot: &NodeSnapshot) -> Option<FailedSeed> {
     Some(FailedSeed { target: snapshot.target.clone(), error, cause })
 }
 
-/// Groups the replies by node table, the most reliable one first: that of most voting primaries, then that of most nodes,
-/// then that with the highest epoch, then that of the lowest address, so that the order is the same in every poll. Whether a
-/// node is a voting primary is taken from its own table.
+/// Groups the replies by node table, the most reliable table first.
+///
+/// Tables are ranked by the number of voting primaries that report them, then by the number of all such nodes, then by their highest
+/// epoch. The lowest address breaks a tie, so that the order is the same in every poll. Whether a node is a voting primary is taken
+/// from its own table.
 fn rank_tables(snapshots: &[Arc<NodeSnapshot>]) -> Vec<Vec<(&Target, &ClusterNodes)>> {
     let replies = snapshots.iter().filter_map(|node| Some((&node.target, node.cluster_nodes.as_ref().ok()?)));
     let mut groups = group_by(replies, |(_, reply)| reply.table.fingerprint).into_values().collect_vec();
@@ -330,10 +332,13 @@ fn find_replacements(members: &mut [Member], all_snapshots: &[Arc<NodeSnapshot>]
     }
 }
 
-/// Keeps one snapshot for each node, and returns those of other servers with the same id. Nodes that were reached
-/// both through a seed and at their own address have two: the one from their own address is kept if it has no error, so
-/// that seeds that are not needed can be recognised; else the first one. Of several servers, that of the `previous` view
-/// is kept: the other one would look like a restart without the data.
+/// Keeps one snapshot for each node id, and returns the snapshots of other servers with the same id.
+///
+/// A node that was reached both through a seed and at its own address has two snapshots. The one from its own address is kept if it
+/// has no error, so that seeds which are not needed can be recognised. Otherwise the first one is kept.
+///
+/// Of several servers with one id, the server of the `previous` view is kept. The other one would look like a restart without the
+/// data.
 fn remove_duplicates(
     translator: &AddressTranslator,
     snapshots: &mut Vec<Arc<NodeSnapshot>>,

@@ -1,5 +1,5 @@
-//! A client that follows the cluster's directions arrives. Each node directs clients to the owner of a slot by its own
-//! `cluster-preferred-endpoint-type` and the owner's row in the node table. Reported by `address_lost` and
+//! Decides whether a client arrives that follows the directions of the cluster. Each node directs clients to the owner of a slot by
+//! its own `cluster-preferred-endpoint-type` and the owner's row in the node table. Reported by `address_lost` and
 //! `hostname_unresolved`; `clients_rejected` reports clients that arrive and are not served.
 
 use std::sync::Arc;
@@ -14,11 +14,11 @@ pub const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
 
 /// Directions that no client can follow, wherever it runs.
 pub struct DeadEnd<'a> {
-    /// The nodes that give them.
+    /// The nodes that give the directions.
     pub directing: Vec<&'a Member>,
-    /// The owners of slots to which they should lead.
+    /// The owners of slots to which the directions should lead.
     pub owners: Vec<&'a Member>,
-    /// Where they lead instead, and why.
+    /// Where the directions lead instead, and why.
     pub description: &'static str,
 }
 
@@ -78,8 +78,10 @@ fn has_one_port(member: &Member) -> bool {
     member.has_feature(Feature::PortForEachProtocol) == Some(false)
 }
 
-/// The peers that redirect the clients of an owner to port 0, each with its row of the owner. From 7.2 on, that port also means
-/// that the owner has none for the exporter's protocol, with or without TLS. Clients with the other protocol arrive then.
+/// Finds the peers that redirect the clients of an owner to port 0, each with its row of the owner.
+///
+/// From 7.2 on, port 0 can also mean that the owner has no port for the exporter's protocol, with or without TLS. Clients with the
+/// other protocol then do arrive.
 pub fn find_port_zero<'a>(view: &'a ClusterView, owner: &Member) -> Vec<(&'a Member, &'a NodeRow)> {
     let rows = view.matching_peer_rows(owner.id, |row| row.address.as_ref().is_some_and(|it| it.port == 0));
     rows.filter(|(peer, _)| has_one_port(peer) || (replies_over_tcp(peer) && replies_over_tcp(owner)))

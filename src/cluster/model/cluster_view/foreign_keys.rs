@@ -8,13 +8,13 @@ use super::{ClusterView, Member};
 use crate::model::cluster_nodes::Role;
 
 impl Member {
-    /// Number of its keys, without those that are known to be from another shard.
+    /// Number of the node's keys, without those that are known to be from another shard.
     #[doc(hidden)]
     pub fn count_shard_keys(&self) -> Option<u64> {
         Some(self.keys()?.saturating_sub(self.foreign_keys.as_ref().map_or(0, |foreign| foreign.count)))
     }
 
-    /// Whether it has come from another shard, and has never copied its present one.
+    /// Whether the node has come from another shard, and has never copied the keys of its present shard.
     #[doc(hidden)]
     pub fn has_foreign_keys(&self) -> bool {
         self.foreign_keys.is_some()
@@ -63,7 +63,7 @@ fn find_foreign_keys(
         Some(known) if member.is_primary() => known.count.min(keys),
         _ => keys,
     };
-    // Around an election, the node that it follows can be without slots for a moment.
+    // Around an election, the primary that the node follows can be without slots for a moment.
     let is_foreign = (owner.owns_slots() || known.is_some()) && owner.slots.is_disjoint(slots);
     is_foreign.then(|| Box::new(ForeignKeys { replid: replid.clone(), slots: slots.clone(), count }))
 }

@@ -39,20 +39,21 @@ pub(super) fn keep_former_addresses(
 }
 
 impl Member {
-    /// Its address, or else the one that it had before the node tables lost it.
+    /// The address of the member, or else the address that it had before the node tables lost it.
     pub(super) fn last_target(&self) -> Option<&Target> {
         self.target.as_ref().or(self.former_address.as_ref().map(|former| &former.target))
     }
 }
 
 impl ClusterView {
-    /// The addresses at which its nodes are queried again.
+    /// Lists the addresses at which the next poll queries the nodes.
     #[doc(hidden)]
     pub fn known_addresses(&self) -> Vec<&Target> {
         let mut targets = Vec::new();
         for member in &self.members {
             targets.extend(member.last_target());
-            // It may have replied elsewhere: at a seed, or where it did before it began to announce a wrong address.
+            // The member may have replied elsewhere: at a seed, or at the address that it had before it began to announce a wrong
+            // one.
             if member.is_up()
                 && let Some(snapshot) = &member.snapshot
             {

@@ -27,7 +27,7 @@ pub struct Pod<'a> {
 }
 
 impl<'a> Pod<'a> {
-    /// The name of its StatefulSet, and its number in that; `None` if its name has another form.
+    /// Splits the name of the pod into the name of its StatefulSet and its number; `None` if the name has another form.
     pub fn split_name(&self) -> Option<(&'a str, usize)> {
         let (set, number) = self.name.rsplit_once('-')?;
         Some((set, number.parse::<u16>().ok()?.into()))
@@ -43,13 +43,13 @@ pub fn find_pod(host_name: &str) -> Option<Pod<'_>> {
 }
 
 impl Target {
-    /// Whether its host is a name in the DNS of Kubernetes.
+    /// Whether the host is a name in the DNS of Kubernetes.
     #[doc(hidden)]
     pub fn is_service(&self) -> bool {
         self.host().is_some_and(|host| host.split('.').skip(2).any(|part| part == "svc"))
     }
 
-    /// Its IP address; `None` for a host name or a socket.
+    /// The IP address of the target; `None` for a host name or a socket.
     #[doc(hidden)]
     pub fn ip(&self) -> Option<IpAddr> {
         self.host()?.parse().ok()
@@ -63,7 +63,7 @@ impl Member {
         self.replies_at()?.ip()
     }
 
-    /// Where it replies, if that is not the address in its label. After a restart, a node can list its former address.
+    /// Where the member replies, if that is not the address in its label. After a restart, a node can list its former address.
     #[doc(hidden)]
     pub fn find_new_address(&self) -> Option<&Target> {
         self.replies_at().filter(|target| self.target.as_ref().is_some_and(|own| own != *target))
@@ -83,7 +83,7 @@ impl ClusterView {
         self.pod_of_server(member.id)
     }
 
-    /// The same for any server.
+    /// The pod of the server with this id, which need not be a member.
     #[doc(hidden)]
     pub fn pod_of_server(&self, id: NodeId) -> Option<Pod<'_>> {
         find_pod(&self.host_names.get(&id)?.full)

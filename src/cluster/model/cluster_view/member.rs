@@ -54,7 +54,8 @@ pub struct Member {
     /// Id of another node that replied at this member's address, or at its former one.
     #[serde(skip)]
     pub replaced_by: Option<NodeId>,
-    /// Role, as reported by the node itself, else by the reference table. So are `primary`, `config_epoch` and `slots`.
+    /// The role, as reported by the node itself, or else by the reference table. `primary`, `config_epoch` and `slots` have the same
+    /// source.
     pub role: Option<Role>,
     /// The primary that it replicates.
     pub primary: Option<NodeId>,
@@ -82,10 +83,12 @@ pub struct FormerAddress {
 /// The keys that a node has copied in another shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ForeignKeys {
-    /// The replication id and the slots of that shard.
+    /// The replication id of the other shard.
     pub(super) replid: String,
+    /// The slots of the other shard.
     pub(super) slots: SlotSet,
-    /// Their number. After a promotion it is the lowest number of keys since, because clients add only keys of the new shard.
+    /// The number of these keys. After a promotion it is the lowest number of keys since, because clients add only keys of the new
+    /// shard.
     pub(super) count: u64,
 }
 
@@ -219,7 +222,8 @@ impl Member {
         self.snapshot.as_deref().is_some_and(NodeSnapshot::has_replica_waiting_for_sync)
     }
 
-    /// The address that a replica calls for its keys. It stays when the node tables lose or change the address of its primary.
+    /// The address at which a replica connects to its primary. It stays when the node tables lose or change the address of that
+    /// primary.
     #[doc(hidden)]
     pub fn called_address(&self) -> Option<Address> {
         let info = self.info()?;

@@ -169,8 +169,8 @@ fn are_of_same_cluster(one: &NodeTable, other: &NodeTable) -> bool {
     one.fingerprint == other.fingerprint || is_same_cluster(ids_in_table(one), ids_in_table(other))
 }
 
-/// Chooses a cluster if there is no previous one: that to which most seeds lead; of several the largest, then that of
-/// the lowest address.
+/// Chooses a cluster if there is no previous one: the cluster to which most seeds lead. A tie goes to the largest cluster, and then
+/// to the one with the lowest address.
 fn choose_cluster(groups: Vec<Vec<ReplyingNode<'_>>>) -> Vec<ReplyingNode<'_>> {
     let best = groups.into_iter().max_by_key(|group| {
         let lowest_target = group.iter().map(|source| source.target).min();
@@ -179,9 +179,12 @@ fn choose_cluster(groups: Vec<Vec<ReplyingNode<'_>>>) -> Vec<ReplyingNode<'_>> {
     best.unwrap_or_default()
 }
 
-/// Chooses a cluster if there is a previous one, whose members are `known`, ascending by id. It is kept if a seed leads
-/// to it or no seed replies. Otherwise the cluster to which the seeds lead is chosen, unless only addresses of former
-/// members lead there. Also returns whether it is another cluster.
+/// Chooses a cluster if there is a previous one, and returns whether it is another cluster. `known` are the members of the previous
+/// cluster, ascending by id.
+///
+/// The previous cluster is kept if a seed leads to it, or if no seed replies. Otherwise the cluster to which the seeds lead is
+/// chosen. If only addresses of former members lead there, it is chosen only if no known node replies, and its nodes have at least
+/// half of the known addresses.
 fn keep_or_replace_cluster<'a>(
     sources: &[ReplyingNode<'a>],
     known: &[&Member],
@@ -232,8 +235,8 @@ fn keep_previous_cluster<'a>(
     nodes
 }
 
-/// The current node table of the previous cluster: the one that contains most of the known nodes that reply, `replying`. Of
-/// several, one in which a known node still owns slots: a node that was reset and joined to another cluster has lost them.
+/// Finds the current node table of the previous cluster: the table that lists most of the known nodes that are `replying`. A tie goes
+/// to a table in which a known node still owns its slots. A node that was reset and joined to another cluster has lost them.
 fn find_current_table<'a>(replying: &[ReplyingNode<'a>], known: &[&Member]) -> Option<&'a NodeTable> {
     let tables: BTreeMap<u64, &NodeTable> =
         replying.iter().map(|source| (source.table.fingerprint, source.table)).collect();

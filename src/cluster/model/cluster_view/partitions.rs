@@ -16,8 +16,8 @@ pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
     let mut sets = DisjointSets((0..members.len()).collect());
     for (one, table) in tables.iter().enumerate() {
         for (other, other_table) in tables.iter().enumerate().skip(one) {
-            // Members with the same table agree on who is healthy. So those of one table that the other one shows as
-            // healthy, and those of the other that this one shows as healthy, all report each other as healthy.
+            // Members with the same table agree on who is healthy. So take the members of each table that the other table shows as
+            // healthy: all of these report each other as healthy.
             let first = table.reported_by.iter().filter(|index| is_healthy(other, **index));
             let second = other_table.reported_by.iter().filter(|index| is_healthy(one, **index));
             sets.join_all(first, second);

@@ -40,7 +40,7 @@ pub(super) fn add_unlisted_members(members: &mut Vec<Member>, snapshots: &[Arc<N
             former_address: None,
             foreign_keys: None,
             replaced_by: None,
-            // Unless its INFO shows another role: more can go wrong on a primary.
+            // The node counts as a primary unless its INFO shows another role, because more can go wrong on a primary.
             role: Some(Role::Primary),
             primary: None,
             config_epoch: 0,

@@ -10,8 +10,9 @@ use crate::model::time::WallTime;
 /// The time that peers get to flag a node, in node timeouts. They need one and a half.
 const WAIT_IN_TIMEOUTS: f64 = 2.0;
 
-/// The limits of that time, in seconds. Within the lower one, an idle primary pings its replicas three times.
+/// The shortest time that peers get to flag a node, in seconds. Within it, an idle primary pings its replicas three times.
 const MIN_WAIT: f64 = 30.0;
+/// The longest time that peers get to flag a node, in seconds.
 const MAX_WAIT: f64 = 60.0;
 
 /// What the peers of a node report about their bus links to it.
@@ -21,7 +22,7 @@ pub struct PeerContact {
     pub reaching: usize,
     /// The peers that flag it, have no link to it, or wait for a pong.
     pub missing: usize,
-    /// The peers that have not pinged it since their clocks were set back. That happens to healthy nodes, too.
+    /// The peers that have not pinged the node since their clocks were set back. That happens to healthy nodes, too.
     pub undecided: usize,
     /// The shortest time for which one of the `missing` peers has had no pong, in seconds.
     pub silence: Option<f64>,
@@ -122,7 +123,8 @@ pub(super) fn is_lost_to_peers(view: &ClusterView, member: &Member, was_lost: bo
     }
 }
 
-/// A link that gets no packets counts as up until `repl-timeout`. Its idle time is negative if the clock was set back since.
+/// Whether a replica has lately received data from its primary. A link that gets no packets counts as up until `repl-timeout`, so its
+/// idle time decides. That time is negative if the clock was set back since.
 fn hears_primary(replica: &Member) -> bool {
     let idle = replica.info().and_then(|info| info.text("master_last_io_seconds_ago")?.parse::<f64>().ok());
     replica.is_link_up() && idle.is_none_or(|idle| idle.abs() < MIN_WAIT)
@@ -131,7 +133,7 @@ fn hears_primary(replica: &Member) -> bool {
 /// Seconds since a time in the node table of a peer, by its own clock; `None` if that time is in the future.
 fn measure_age(view: &ClusterView, peer: &Member, at: WallTime) -> Option<f64> {
     let snapshot = peer.snapshot.as_deref()?;
-    // It has had no pong since its start.
+    // A time of 0 means that the peer has had no pong since its start.
     if at.0 == 0 {
         return snapshot.uptime_seconds().map(|uptime| uptime as f64);
     }

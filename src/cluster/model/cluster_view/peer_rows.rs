@@ -111,7 +111,7 @@ impl ClusterView {
         self.matching_peer_rows(id, |_| true)
     }
 
-    /// Those of [`Self::peer_rows`] that match. Each distinct table is tested once, so that a search of all healthy members takes
+    /// The rows of [`Self::peer_rows`] that match. Each distinct table is tested once, so that a search of all healthy members takes
     /// linear time.
     pub fn matching_peer_rows(
         &self,

@@ -30,7 +30,7 @@ pub(super) fn determine_facts(
         addresses_are_hosts: configured.addresses_are_hosts.unwrap_or(row.addresses_are_hosts),
         has_gossip: configured
             .has_gossip
-            // Their endpoints may show the pong times of nodes that are hidden behind them.
+            // The endpoints of a service without gossip may show the pong times of nodes that are hidden behind them.
             .or((!row.has_gossip).then_some(false))
             .or_else(|| find_gossip(snapshots))
             .or_else(|| known_gossip.map(|previous| previous.has_gossip))

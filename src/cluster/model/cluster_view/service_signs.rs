@@ -27,28 +27,28 @@ pub enum OutageReason {
 pub struct ServiceSigns {
     /// Why an owner does not work, as far as its peers or a second poll confirm that.
     pub outage: Option<OutageReason>,
-    /// Whether it owns slots, and no working node serves any of them.
+    /// Whether the node owns slots, and no working node serves any of them.
     pub is_uncovered: bool,
-    /// Whether it has not replied. That alone may be a fault on the exporter's own path.
+    /// Whether the node has not replied. That alone may be a fault on the exporter's own path.
     pub is_silent: bool,
-    /// Whether it is silent, and a replica has received writes from it since the previous poll.
+    /// Whether the node is silent, and a replica has received writes from it since the previous poll.
     pub feeds_replica: bool,
-    /// Whether its process or host has ended: nothing accepts connections there, and no peer is connected to it.
+    /// Whether the node's process or host has ended: nothing accepts connections there, and no peer is connected to it.
     pub has_ended: bool,
-    /// Whether neither the exporter nor another node reaches it, and the flag FAIL is overdue.
+    /// Whether neither the exporter nor a peer reaches the node, and the flag FAIL is overdue.
     pub is_lost: bool,
-    /// Whether it accepts connections, and has stopped replying.
+    /// Whether the node accepts connections, and has stopped replying.
     pub is_slow: bool,
     /// Whether this poll has found a stall that is longer than a reply may take.
     pub has_stalled: bool,
     pub is_loading: bool,
-    /// Whether it reports `cluster_state:fail`.
+    /// Whether the node reports `cluster_state:fail`.
     pub is_refusing: bool,
-    /// Whether it is refusing, and still runs reads.
+    /// Whether the node reports `cluster_state:fail`, and still runs reads.
     pub allows_reads: bool,
-    /// Whether its writes are paused for longer than a handover takes.
+    /// Whether the node's writes are paused for longer than a handover takes.
     pub is_paused: bool,
-    /// Whether clients that connect or follow a redirect may not reach it.
+    /// Whether clients that connect or follow a redirect may not reach the node.
     pub turns_clients_away: bool,
 }
 
@@ -87,7 +87,7 @@ impl ServiceSigns {
         signs
     }
 
-    /// Whether it serves no request at all, or no write, or whether the exporter cannot tell.
+    /// Whether the node serves no request at all, or no write, or whether the exporter cannot tell.
     pub fn may_block_clients(&self) -> bool {
         self.is_uncovered || self.is_silent || self.is_loading || self.is_refusing || self.is_paused
     }
@@ -162,7 +162,8 @@ impl ClusterView {
     }
 }
 
-/// A missing route counts only while the exporter reaches other nodes. Otherwise it may be the exporter's own.
+/// Whether the process or the host of a member has ended. A missing route counts only while the exporter reaches other nodes.
+/// Otherwise the exporter's own network may be down.
 fn has_ended(view: &ClusterView, member: &Member) -> bool {
     let has_no_route =
         matches!(member.query_error(), Some(QueryError::Connect(_))) && !view.node_tables.is_empty();
@@ -174,8 +175,8 @@ fn is_blocked(member: &Member) -> bool {
         || matches!(member.query_error(), Some(QueryError::Busy(_)))
 }
 
-/// Whether a node has accepted connections and has not replied in two polls. Not if most nodes are like that: then only the
-/// exporter's connections are slow.
+/// Whether a node has accepted connections and has not replied in two polls. It does not count if half of the nodes or more are like
+/// that, because then only the exporter's connections are slow.
 fn is_unresponsive(view: &ClusterView, previous: &ClusterView, member: &Member) -> bool {
     previous.polled_at < view.polled_at
         && has_no_reply(member)

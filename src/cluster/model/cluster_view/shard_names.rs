@@ -22,8 +22,9 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
 }
 
 impl ClusterView {
-    /// The shards without a live node that an exporter without history names differently: the name, and that *alias*. Such an
-    /// exporter cannot ask for the shard id, and does not know to which shard a replaced primary has belonged.
+    /// Lists the shards without a live node that an exporter without history names differently. Each entry has the name here, and the
+    /// other name, its *alias*. Such an exporter cannot query the shard id, and does not know to which shard a replaced primary has
+    /// belonged.
     #[doc(hidden)]
     pub fn list_shard_aliases(&self) -> Vec<(&str, String)> {
         let mut aliases = Vec::new();

@@ -116,8 +116,8 @@ struct MissingSlots {
     reports: usize,
 }
 
-/// Slots that have an owner, but not in most node tables: most nodes refuse their commands. Either the owner does not reply,
-/// and only few tables still have it, or it does and the others have forgotten it.
+/// Finds the slots that a primary claims, but that have no owner in most node tables, so that most nodes refuse their commands.
+/// Either the owner does not reply and only few tables still have it, or it replies and the other nodes have forgotten it.
 fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
     if view.count_slot_maps() < 2 && view.primaries().all(|primary| primary.cluster_nodes().is_some()) {
         return SlotSet::new();
@@ -157,8 +157,9 @@ pub fn count_contested_slots(view: &ClusterView) -> u32 {
     view.coverage.conflicting.union(&find_duplicated_slots(view)).len()
 }
 
-/// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
-/// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
+/// Finds the owner from whose share these unassigned slots are missing. That owner has a slot next to each of their ranges. With
+/// these slots, it has no more than the largest other owner. The second condition rules out the slots of a removed node, which would
+/// give its neighbour twice as many.
 pub fn find_owner_that_lacks<'a>(view: &'a ClusterView, slots: &SlotSet) -> Option<&'a Member> {
     let mut found = Vec::new();
     for owner in view.owners() {

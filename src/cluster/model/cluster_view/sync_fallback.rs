@@ -26,7 +26,7 @@ impl ClusterView {
 
         let address = replica.announced_address.as_ref()?;
         let lines = &self.primary_of(replica)?.replication()?.replicas;
-        // Behind a NAT, any line can be that of the replica. After a reconnect, it can have two lines.
+        // Behind a NAT, any line can be that of the replica. After a reconnect, the replica can have two lines.
         let is_listed = lines.iter().any(|line| line.has_address(address));
         let own_lines = lines.iter().filter(|line| !is_listed || line.has_address(address));
         let seconds = own_lines.map(|line| {

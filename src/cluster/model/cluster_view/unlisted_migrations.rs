@@ -11,9 +11,11 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 
 impl ClusterView {
-    /// The migrations of primaries whose log cannot be read, except `listed` ones, which a log of the other node has. There is
-    /// one for each target that replies. Source and target are known while there is only one migration; a node that does
-    /// not reply can be one of them, if it is the only such primary.
+    /// Finds the migrations of primaries whose log cannot be read. The `listed` migrations are left out, because the log of their
+    /// other node has them.
+    ///
+    /// There is one migration for each target that replies. Both ends are known only while there is a single migration. A primary
+    /// that does not reply is taken for the missing end, if it is the only such primary.
     pub(super) fn unlisted_migrations(&self, listed: &[OpenMigration]) -> Vec<OpenMigration> {
         let listed = listed.iter().flat_map(|open| [open.source, open.target]).flatten().collect_vec();
         let mut sources = Vec::new();

@@ -69,8 +69,9 @@ impl EvictionCause {
 pub struct MassEviction {
     pub node: NodeId,
     pub label: Arc<str>,
-    /// The number of keys before it, and the share of them that was lost.
+    /// The number of keys before the eviction.
     pub keys: u64,
+    /// The share of these keys that was lost.
     pub share: f32,
     pub cause: EvictionCause,
 }

@@ -36,7 +36,7 @@ impl fmt::Display for Phrase {
 }
 
 impl Event {
-    /// Describes it; `None` for the change of a finding. `cause` is the stall that explains a failover.
+    /// Describes the event; `None` for the change of a finding. `cause` is the stall that explains a failover.
     #[doc(hidden)]
     pub fn to_phrase(&self, cause: Option<&Stall>) -> Option<Phrase> {
         let titled = |title: &str, text| vec![keyword(title), words(": "), Part::Quoted(text)];
@@ -60,7 +60,7 @@ impl Event {
         }))
     }
 
-    /// The node or the setting that it is about; empty for the change of a finding.
+    /// The node or the setting that the event is about; empty for the change of a finding.
     #[doc(hidden)]
     pub fn topic(&self) -> &str {
         match self {

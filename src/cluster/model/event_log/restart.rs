@@ -15,15 +15,15 @@ use crate::model::time::MonotonicTime;
 pub enum RestartSign {
     /// The memory of the process had grown within a minute, from so many bytes.
     MemoryGrew(u64),
-    /// It used most of the memory of its host, which has so many bytes.
+    /// The process used most of the memory of its host, which has so many bytes.
     HostMemoryFull(u64),
-    /// It had a child process, which needs a copy of each page that is written.
+    /// The process had a child process, which needs a copy of each page that is written.
     Fork,
-    /// It was loading its dataset, or receiving it in a full sync.
+    /// The process was loading its dataset, or receiving it in a full sync.
     Loading,
-    /// It accepted connections, and did not reply.
+    /// The process accepted connections, and did not reply.
     Blocked,
-    /// Its host neither accepted nor refused connections, and its peers flagged it.
+    /// The host neither accepted nor refused connections, and the peers flagged the node.
     HostSilent,
     /// The new process has another address. A container that is restarted within its pod keeps its address.
     NewAddress,
@@ -53,11 +53,11 @@ pub struct LastSeen {
     /// Time of that poll.
     pub at: MonotonicTime,
     pub was_owner: bool,
-    /// Seconds for which it had run.
+    /// Seconds for which the process had run.
     pub uptime: Option<u64>,
-    /// Its resident memory in bytes, which is what the kernel counts.
+    /// The resident memory of the process in bytes, which is what the kernel counts.
     pub memory: Option<u64>,
-    /// Its `maxmemory` in bytes; 0 if it had no limit.
+    /// The `maxmemory` of the process in bytes; 0 if it had no limit.
     pub maxmemory: Option<u64>,
 }
 

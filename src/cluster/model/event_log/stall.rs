@@ -106,8 +106,9 @@ pub struct Stall {
     pub label: Arc<str>,
     pub cause: StallCause,
     pub seconds: f64,
-    /// The times between which it happened.
+    /// The stall began at this time, or later.
     pub after: MonotonicTime,
+    /// The stall was over at this time, or earlier.
     pub before: MonotonicTime,
     /// Whether the thread was mostly not on a CPU. The `cause` is then only what it was doing.
     pub lacked_cpu: bool,
@@ -117,7 +118,7 @@ impl Stall {
     /// Seconds by which the polls may show a consequence of a stall later than its end.
     const MAX_DELAY: f64 = 15.0;
 
-    /// Whether it can explain what a poll has shown.
+    /// Whether the stall can explain what the poll at `seen_at` has shown.
     pub fn explains(&self, seen_at: MonotonicTime) -> bool {
         self.after <= seen_at && seen_at.seconds_since(self.before) <= Self::MAX_DELAY
     }

@@ -43,7 +43,7 @@ impl Change {
         capitalize(&self.describe_as_clause())
     }
 
-    /// The same as the end of a sentence.
+    /// Describes the change as the end of a sentence: `evictions rose from 4,200 to 30,000 a second on 10.0.0.1:6379.`
     pub fn describe_as_clause(&self) -> String {
         let format_value = |value: f64| match self.unit {
             ChangeUnit::PerSecond if value > 0.0 && value < 0.1 => format!("{value:.2}"),

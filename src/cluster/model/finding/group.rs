@@ -12,10 +12,11 @@ pub struct NodeGroup {
     pub nodes: BTreeSet<NodeId>,
     /// Whether they are all nodes of a zone or a host.
     pub is_place: bool,
-    /// That zone or host, or else their number: `zone b`, `10 of 30 nodes`.
+    /// The zone or host of the nodes, or else their number: `zone b`, `10 of 30 nodes`.
     pub name: String,
     /// What has happened, in words that stay true: `Loss of zone b`.
     pub title: String,
-    /// The roles in the steps for nodes that are away together. Without any, the steps are those of the finding that carries it.
+    /// The roles in the steps for nodes that are away together. Without roles, the steps are those of the finding that carries the
+    /// group.
     pub roles: Vec<(&'static str, Placeholder)>,
 }

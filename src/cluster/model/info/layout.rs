@@ -43,7 +43,8 @@ pub struct InfoLayout {
     /// The number of the first line with each key, by the hash of the key.
     lines: HashTable<u32>,
     hasher: RandomState,
-    /// The first byte of each key and its line, sorted. They are listed for the first search by prefix, which most layouts never get.
+    /// The first byte of each key, with the number of its line, sorted. The list is built at the first search by prefix, which most
+    /// layouts never get.
     initials: OnceLock<Box<[(u8, u32)]>>,
     /// The names in the headings.
     pub(super) sections: Box<[Box<str>]>,

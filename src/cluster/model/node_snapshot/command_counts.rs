@@ -61,12 +61,12 @@ impl CallCounts {
         Self(counts)
     }
 
-    /// `None` if the server does not report the field.
+    /// The value of a field; `None` if the server does not report it.
     pub fn get(self, field: CallField) -> Option<u64> {
         Some(self.0[field as usize]).filter(|count| *count != MISSING)
     }
 
-    /// The same, with 0 for a field that is not reported.
+    /// The value of a field; 0 if the server does not report it.
     pub fn count(self, field: CallField) -> u64 {
         self.get(field).unwrap_or(0)
     }
@@ -90,7 +90,8 @@ fn split_off_number(text: &[u8]) -> Option<(u64, &[u8])> {
     None
 }
 
-/// The calls and the time of a command without errors, in a quarter of the memory. Only the busiest commands outgrow them.
+/// The calls and the time of a command without errors, in a quarter of the memory of the full counters. Only the numbers of the
+/// busiest commands do not fit.
 #[derive(Clone, Copy, Debug, Default)]
 struct ShortCounts([u32; 2]);
 
@@ -178,7 +179,7 @@ impl CommandCounts {
         })
     }
 
-    /// The same, with the counters in an earlier reply.
+    /// The name and the counters of each command, together with its counters in an `earlier` reply.
     pub fn iter_with<'a>(
         &'a self,
         earlier: &Self,

@@ -38,7 +38,7 @@ pub enum ConnectionProbe {
     Off,
     /// The node did not reply to INFO, and is not probed. If the connection was lost, polls open new ones themselves.
     NoReply,
-    /// The node took the connection. It has no duration if it was that of a poll, which replaces the first probe.
+    /// The node took the connection. The duration is `None` if it was the connection of a poll, which replaces the first probe.
     Succeeded(Option<Duration>),
     /// The node did not take the connection.
     Failed {

@@ -8,7 +8,7 @@ pub const SHORTEST_STALL: f64 = 0.25;
 /// The PINGs to one node.
 #[derive(Clone, Debug, Default)]
 pub struct Pings {
-    /// Their number since the first connection.
+    /// The number of PINGs since the first connection.
     pub sent: u64,
     /// The PINGs and queries since the previous poll that have waited for TCP to repeat a packet, while another connection was served.
     pub lost: u64,
@@ -17,7 +17,8 @@ pub struct Pings {
 }
 
 impl Pings {
-    /// Whether the node has served another connection while a query waited that was sent at this time, and has not stalled after that.
+    /// Whether the node has served another connection while the query that was sent at this time waited, and has not stalled after
+    /// that.
     pub fn was_overtaken(&self, queried_at: MonotonicTime) -> bool {
         self.find_wait(queried_at).is_some_and(|wait| !wait.scope.has_common_end())
             && self.waits.iter().any(|wait| wait.end >= queried_at && wait.scope == Scope::OneConnection)
@@ -32,7 +33,7 @@ impl Pings {
 /// A time in which the exporter ran, and a node did not reply.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Wait {
-    /// The last reply before it. A stall can have begun from then on.
+    /// The last reply before the wait. A stall can have begun from then on.
     pub replied_at: MonotonicTime,
     pub start: MonotonicTime,
     pub end: MonotonicTime,
@@ -49,15 +50,15 @@ impl Wait {
 /// What PINGs on further connections show about a wait. A stall holds up all connections until the same instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
-    /// They were not sent, or they have failed.
+    /// The further PINGs were not sent, or have failed.
     Unknown,
-    /// One of them was served meanwhile, so the network has lost or delayed a packet.
+    /// A further PING was served meanwhile, so the network has lost or delayed a packet.
     OneConnection,
-    /// They were late, too, but their replies came at different times.
+    /// The further PINGs were late, too, but their replies came at different times.
     EachConnection,
-    /// Their replies came together, but a proxy or a link may have held them back.
+    /// The replies to all PINGs came together, but a proxy or a link may have held them back.
     NodeOrPath,
-    /// Their replies came together, and other nodes have replied meanwhile.
+    /// The replies to all PINGs came together, and other nodes have replied meanwhile.
     Node,
 }
 

@@ -12,7 +12,7 @@ use crate::model::info::Info;
 #[derive(Debug)]
 pub struct SettingIndex {
     pub(crate) settings: Arc<Settings>,
-    /// `None` if a setting is no such line, for example because its value has a line break.
+    /// The copy as lines; `None` if a setting does not fit into one line, for example because its value has a line break.
     lines: Option<Info>,
 }
 
@@ -26,7 +26,7 @@ impl SettingIndex {
         Self { settings: Arc::new(settings), lines }
     }
 
-    /// Returns the copy of these settings; `None` if this is the index of others.
+    /// Returns the copy of these `settings`; `None` if this index was built for other settings.
     pub(super) fn lines_of(&self, settings: &Arc<Settings>) -> Option<&Info> {
         if Arc::ptr_eq(&self.settings, settings) { self.lines.as_ref() } else { None }
     }

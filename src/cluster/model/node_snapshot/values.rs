@@ -82,7 +82,7 @@ impl NodeSnapshot {
     #[doc(hidden)]
     pub fn drop_command_texts(&mut self) {
         let is_new = self.command_stats_at == Some(self.queried_at);
-        // They are shared if the reply to INFO has that section.
+        // If the reply to INFO has the section commandstats, its lines are shared and stay as they are.
         if is_new && let Some(stats) = self.command_stats.as_mut().ok().and_then(Arc::get_mut) {
             *stats = stats.without_values();
         }

@@ -176,7 +176,7 @@ impl ReplyDecoder {
         Some(reply)
     }
 
-    /// The sum can overflow if there is no limit.
+    /// Adds to the memory of the replies. The sum saturates, because it could overflow if there is no limit.
     fn add_memory(&mut self, bytes: usize) {
         self.memory = self.memory.saturating_add(bytes);
     }

@@ -4,7 +4,7 @@ use super::Node;
 
 /// The connections of a node.
 pub struct Connections {
-    /// Those that count towards the limit.
+    /// The connections that count towards the limit.
     pub in_use: u64,
     /// `maxclients` without the reserved ones.
     pub limit: u64,

@@ -25,7 +25,7 @@ pub struct SizeRange<'a> {
 #[derive(Clone, Copy)]
 pub struct BigKeys {
     pub keys: u64,
-    /// Their size together.
+    /// The size of all these keys together.
     pub bytes: u64,
     /// Whether they are all keys of the node. Otherwise `bytes` is a lower bound.
     pub are_all: bool,
@@ -52,7 +52,7 @@ impl<'a> Node<'a> {
 
         let ranges = self.size_ranges();
         let mut in_big_ranges = BigKeys { keys: 0, bytes: 0, are_all: false };
-        // What strings cannot take belongs to the keys of other types, whose sizes servers rarely record.
+        // The memory that strings cannot take belongs to the keys of other types, whose sizes servers rarely record.
         let mut no_strings = BigKeys { keys, bytes: data, are_all: true };
         for range in &ranges {
             if range.from >= BIG_RANGE {

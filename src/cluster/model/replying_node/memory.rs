@@ -21,8 +21,9 @@ impl Node<'_> {
         Some(self.counted_memory()? as f64 / self.maxmemory()? as f64)
     }
 
-    /// Memory of the engines that run scripts, in bytes: all of it, and the part that `used_memory` does not contain. That part
-    /// is outside of what the server allocated itself. It is everything on Valkey and before Redis 7.4, else nothing.
+    /// Returns the memory of the engines that run scripts, and the part of it that `used_memory` does not contain, both in bytes.
+    /// That part is outside of what the server allocated itself. It is all of the memory on Valkey and before Redis 7.4, and 0 on
+    /// later versions of Redis.
     pub fn script_engine_memory(&self) -> (u64, u64) {
         let engines = self.unsigned("used_memory_vm_total").unwrap_or_else(|| self.amount("used_memory_lua"));
         let unknown = self.amount("allocator_allocated").saturating_sub(self.amount("used_memory"));
@@ -36,7 +37,7 @@ impl Node<'_> {
         self.amount(kind.field()).min(self.unsigned("used_memory").unwrap_or(u64::MAX))
     }
 
-    /// The same, and for scripts also the part of their engines that counts towards `maxmemory`.
+    /// Bytes of one kind of buffer. For scripts, it includes the part of their engines that counts towards `maxmemory`.
     pub fn measure_counted_buffer(&self, kind: BufferKind) -> u64 {
         let (engines, outside) =
             if kind == BufferKind::Scripts { self.script_engine_memory() } else { (0, 0) };

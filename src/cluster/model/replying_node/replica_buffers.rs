@@ -6,9 +6,9 @@ use super::Node;
 pub struct ReplicaBufferLimits {
     /// The primary closes the connection at once.
     pub hard: Option<u64>,
-    /// It closes the connection if the buffer stays above this for some time.
+    /// The primary closes the connection if the buffer stays above this limit for `soft_seconds`.
     pub soft: Option<u64>,
-    /// That time, in seconds.
+    /// The time for which the buffer may stay above the soft limit, in seconds.
     pub soft_seconds: f64,
 }
 
@@ -21,7 +21,7 @@ impl Node<'_> {
         let words = self.setting("client-output-buffer-limit")?.split_ascii_whitespace();
         let mut class = words.skip_while(|word| !matches!(*word, "slave" | "replica"));
         class.next()?;
-        // INFO fields that came with these versions.
+        // Redis 7.0 and Valkey 9.1 are recognised by INFO fields that came with these versions.
         Some(ReplicaBufferLimits {
             hard: self.effective_limit(class.next(), "mem_total_replication_buffers"),
             soft: self.effective_limit(class.next(), "mem_replicas_repl_buffer"),
@@ -41,7 +41,8 @@ impl Node<'_> {
         self.has_second_sync_channel() && self.setting("repl-diskless-sync") == Some("yes")
     }
 
-    /// Bytes of such writes that the node keeps as a replica, in addition to the buffer of its primary; `None` without a limit.
+    /// Bytes of writes that the node buffers itself during a full sync as a replica, in addition to the buffer of its primary; `None`
+    /// without a limit.
     pub fn full_sync_buffer(&self) -> Option<u64> {
         if !self.has_second_sync_channel() {
             return Some(0);
@@ -50,7 +51,8 @@ impl Node<'_> {
         own_limit.filter(|bytes| *bytes > 0).or_else(|| self.replica_buffer_limits()?.hard)
     }
 
-    /// Valkey's setting is off by default, that of Redis 8 is on. INFO has the same fields either way.
+    /// Whether the setting for a second connection during full syncs is on. Valkey's setting is off by default, and that of Redis 8
+    /// is on. INFO has the same fields either way.
     fn has_second_sync_channel(&self) -> bool {
         ["dual-channel-replication-enabled", "repl-rdb-channel"]
             .iter()

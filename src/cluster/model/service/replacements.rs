@@ -12,7 +12,8 @@ pub(crate) struct ActionRow {
     pub(crate) commands: &'static [&'static str],
 }
 
-/// What is not here needs no replacement: a service keeps its settings and users without `CONFIG REWRITE` and `ACL SAVE`.
+/// The kinds of actions. A command that is not listed needs no replacement: for example, a service keeps its settings and users
+/// without `CONFIG REWRITE` and `ACL SAVE`.
 pub(crate) static ACTIONS: [ActionRow; 6] = [
     ActionRow { name: "change_setting", instruction: |row| row.change_setting, commands: &["CONFIG SET"] },
     ActionRow {
