@@ -83,7 +83,7 @@ const RATE_WINDOW: f64 = 60.0;
 /// Shortest time, in seconds, over which a rate is computed.
 const MIN_RATE_WINDOW: f64 = 3.0;
 
-/// A longer time between two polls, in intervals, is a pause of the exporter.
+/// A time between two polls counts as a pause of the exporter if it is longer than this number of poll intervals.
 pub const MAX_POLL_INTERVALS: u32 = 3;
 
 /// Everything that is tracked over time in one cluster. The fields that serde does not skip are the format of state files.
@@ -359,7 +359,7 @@ impl Trackers {
                 enlarged_buffers: self.settings.enlarged_buffers.clone(),
                 healthy_rates: self.healthy_rates.seen_at,
             },
-            // `History` has these three.
+            // `History` fills in these three fields.
             is_from_captures: false,
             event_log: Arc::default(),
             hot_slots: BTreeMap::new(),

@@ -66,7 +66,7 @@ struct NodeState {
     #[serde(skip)]
     has_reported_state: bool,
     last_save: LastSave,
-    /// With the last poll that showed it.
+    /// What the node saves to disk, with the last poll that showed it.
     persistence: Option<(Persistence, MonotonicTime)>,
     settings: BTreeMap<String, Setting>,
     directions_followed_at: Option<MonotonicTime>,
@@ -90,10 +90,10 @@ struct NodeState {
     sync: SyncHistory,
     #[serde(skip)]
     sync_progress: Option<SyncProgress>,
-    /// Whether it lacked most keys when it was last compared with its primary.
+    /// Whether the node lacked most keys when it was last compared with its primary.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     lacks_keys: bool,
-    /// Its last loss of writes.
+    /// The node's last loss of writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     lost_writes: Option<LostWrites>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -125,7 +125,7 @@ enum LastSave {
 struct Setting {
     value: String,
     change: Option<ChangedSetting>,
-    /// The last poll with an outage for which steps change it.
+    /// The last poll with an outage for which steps change this setting.
     #[serde(skip)]
     needed_at: Option<MonotonicTime>,
 }
@@ -167,7 +167,8 @@ pub struct NodeStates {
 }
 
 impl NodeStates {
-    /// The nodes that still have an emergency value from an outage. Old settings would report it after it was set back.
+    /// Lists the nodes that still have an emergency value from an outage. Their settings must be read again soon, or the value would
+    /// still be reported after it was set back.
     #[doc(hidden)]
     pub fn list_with_emergency_values(&self, view: &ClusterView) -> Vec<NodeId> {
         let mut nodes = Vec::new();
@@ -302,7 +303,7 @@ fn is_in_broken_shard(view: &ClusterView, member: &Member) -> bool {
 
 impl NodeState {
     fn update_lost_writes(&mut self, view: &ClusterView, member: &Member) {
-        // A rollback is measured with the writes of the old process, which the second call forgets.
+        // The order matters: a rollback is measured with the writes of the old process, which `writes.update` forgets.
         let rolled_back = self.rollbacks.update(view, member, &self.writes);
         let discarded = self.writes.update(view, member, &mut self.replicated_mark);
         self.lost_writes = rolled_back.or(discarded).or(self.lost_writes);
@@ -338,7 +339,7 @@ impl NodeState {
         }
         match Persistence::from_snapshot(snapshot) {
             Some(reported) => self.persistence = Some((reported, now)),
-            // It has switched its AOF off, and does not report its save points.
+            // The node has switched its AOF off, and does not report its save points.
             None if snapshot.info.is_ok() => self.persistence = None,
             None => {}
         }
@@ -372,7 +373,7 @@ impl NodeState {
 pub struct StateFailure {
     /// Time of the first poll that showed it.
     pub since: MonotonicTime,
-    /// Whether this was the first reply of the node to the exporter, so that it may have begun long before.
+    /// Whether that poll had the first reply of the node to the exporter, so that the state may have begun long before.
     pub may_be_older: bool,
     /// The last poll in which it reported slots without a healthy owner: the usual cause.
     pub cause_seen_at: Option<MonotonicTime>,
@@ -385,7 +386,7 @@ pub struct ChangedSetting {
     pub before: String,
     /// The first poll that showed the new value.
     pub seen_at: MonotonicTime,
-    /// Whether it was made in an outage for which steps change this setting.
+    /// Whether the change was made in an outage for which steps change this setting.
     #[serde(default)]
     pub is_in_outage: bool,
 }

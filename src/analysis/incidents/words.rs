@@ -12,13 +12,14 @@ use rce_cluster::model::time::{MonotonicTime, WallClock};
 /// Share of the time of an incident below which its line states for how long clients were affected.
 const SHORTER_HARM: f64 = 0.75;
 
-/// Factor between two limits beyond which they stand only among the figures of a record.
+/// If the upper limit of the failed requests exceeds the lower one by more than this factor, the sentence about the cost leaves them
+/// out. They then stand only among the figures of the record.
 const MAX_FACTOR: f64 = 4.0;
 
 const UNSEEN_TIMEOUTS: &str = "The servers do not show whether requests have timed out.";
 
 impl Incident {
-    /// Its time: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
+    /// Describes the time of the incident: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
     pub fn describe_time(&self, clock: WallClock) -> String {
         let Some(until) = self.ended_at else {
             let (date, time) = clock.to_wall_time(self.started_at).to_date_and_time();
@@ -51,7 +52,7 @@ impl Incident {
         )
     }
 
-    /// What it has cost: the requests and the keys.
+    /// Describes what the incident has cost: the failed requests and the lost keys.
     pub fn describe_cost(&self) -> String {
         let sum = &self.harm.requests;
         let is_vague = sum.count().is_none() && sum.most().is_some_and(|most| most > sum.least * MAX_FACTOR);
@@ -79,7 +80,8 @@ impl Incident {
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
     }
 
-    /// Whether requests may have timed out that the peak lacks. An estimated peak includes those that hung in a stall.
+    /// Whether requests may have timed out that the peak does not include. An estimated peak includes the requests that hung in a
+    /// stall.
     pub fn may_lack_timeouts(&self) -> bool {
         let Some(peak) = self.harm.peak else { return self.harm.may_have_timeouts };
         if peak.share >= 1.0 {
@@ -257,7 +259,7 @@ impl Incident {
         )
     }
 
-    /// Its cause. Older records have only the first sentence of their worst moment.
+    /// Names the cause of the incident. Older records have no title, and use the first sentence of their worst moment.
     pub fn name_cause(&self) -> &str {
         match &self.title {
             Some(title) => &title.text,
@@ -265,7 +267,7 @@ impl Incident {
         }
     }
 
-    /// Its cause, and when clients were served again.
+    /// Describes the cause of the incident, and when clients were served again.
     pub fn describe_cause(&self, clock: WallClock) -> String {
         let cause = format!("{}.", self.name_cause());
         let Some(period) = self.harm.affected else { return cause };

@@ -119,9 +119,9 @@ pub struct Finding {
     /// Whether the keys of its shard may exist in one place only. Until that is resolved, other findings lack the
     /// steps that can delete that copy.
     pub guards_last_copy: bool,
-    /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this
-    /// check. Its steps are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the
-    /// alert of the cause is due.
+    /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this check.
+    /// The steps of that cause are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the alert of
+    /// the cause is due.
     pub caused_by: Option<&'static str>,
     /// A finding in any shard whose steps also repair this one. While it is open, this one is its consequence, and shows no steps
     /// that would compete with those. Unlike `caused_by`, it holds back no alert.
@@ -130,32 +130,32 @@ pub struct Finding {
     /// How its value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm it.
     #[doc(hidden)]
     pub fluctuation: Option<Fluctuation>,
-    /// Whether it reports nothing but planned work.
+    /// Whether the finding reports nothing but planned work.
     #[doc(hidden)]
     pub planning: Planning,
-    /// When the first of the events began that it sums up. The record of its incident begins there.
+    /// If the finding sums up events, when the first of them began. The record of its incident begins there.
     #[doc(hidden)]
     pub first_event_at: Option<MonotonicTime>,
-    /// The time of the last event, if it only sums up events that are over. From then on, it explains no new problem, and is no new
-    /// problem itself.
+    /// The time of the last event, if the finding only sums up events that are over. From then on, the finding explains no new
+    /// problem, and is no new problem itself.
     #[doc(hidden)]
     pub over_since: Option<MonotonicTime>,
-    /// The name of its problem, if that of its check is too general.
+    /// The name of the problem, if the name that its check has for it is too general.
     #[doc(hidden)]
     pub title: Option<&'static str>,
-    /// The label of a node and a time, if it only reports what the failure of that node has led to then.
+    /// If the finding only reports a consequence of a node's failure: the label of that node, and the time of the consequence.
     #[doc(hidden)]
     pub after_failure: Option<(Arc<str>, MonotonicTime)>,
-    /// The larger problem that it is a part of.
+    /// The larger problem that the finding is a part of.
     #[doc(hidden)]
     pub group: Option<Arc<NodeGroup>>,
-    /// Whether it has the summary and the steps of its group.
+    /// Whether the finding has the summary and the steps of its group.
     #[doc(hidden)]
     pub carries_group: bool,
     /// The numbers of its nodes that rose when it opened, the largest rise first.
     #[doc(hidden)]
     pub changes: Vec<Change>,
-    /// Whether its summary admits that no cause is known. It then gets the first of the changes.
+    /// Whether the summary states that no cause is known. The first of the `changes` is then added to it.
     #[doc(hidden)]
     pub lacks_cause: bool,
 }
@@ -409,7 +409,8 @@ pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = (&'static 
     shown.map(|(key, value)| (name_evidence(key), value))
 }
 
-/// The name that people read for a key of the evidence. Two released keys of the JSON call wasted memory lost.
+/// Returns the name that people read for a key of the evidence. Two keys of the JSON say `lost` for wasted memory, and cannot change
+/// because they are released.
 fn name_evidence(key: &'static str) -> &'static str {
     match key {
         "lost" => "wasted",

@@ -31,7 +31,7 @@ pub const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "c
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Absence {
     pub successor: NodeId,
-    /// Whether the exporter has seen it begin, and has polled since. Only then is a loss known not to have happened.
+    /// Whether the exporter has seen the absence begin, and has polled since. Only then can it rule out a loss.
     pub is_observed: bool,
     /// The node has writes that its successor never got.
     pub has_own_writes: bool,
@@ -60,7 +60,7 @@ pub(crate) struct LossFacts<'a> {
 struct OwnerState {
     at: MonotonicTime,
     slots: SlotSet,
-    /// Its calls of [`MIGRATING_COMMANDS`].
+    /// The owner's calls of [`MIGRATING_COMMANDS`].
     migrations: u64,
 }
 
@@ -73,17 +73,17 @@ impl OwnerState {
 /// What is known of the keys of one node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct NodeCopy {
-    /// The node that serves its shard, which may be itself.
+    /// The node that serves the shard of this node. It may be this node itself.
     owner: Option<NodeId>,
     dataset: Dataset,
-    /// Its last reply as the owner, or as a replica with a link.
+    /// The position of the node at its last reply as the owner, or as a replica with a link.
     position: Option<Position>,
-    /// The latest state of the owner whose writes it has applied.
+    /// The latest state of the owner up to which this node has applied the owner's writes.
     applied: Option<OwnerState>,
     since_applied: SinceApplied,
-    /// The last poll in which it lost keys as the owner, or in which the owner that it has replaced did.
+    /// The last poll in which this node lost keys as the owner, or in which the owner that it has replaced lost keys.
     lost_keys_at: Option<MonotonicTime>,
-    /// The same for slots that left without their keys.
+    /// Like `lost_keys_at`, for slots that left the owner without their keys.
     lost_slots_at: Option<MonotonicTime>,
 }
 
@@ -91,10 +91,10 @@ struct NodeCopy {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct SinceApplied {
     was_owner: bool,
-    /// A replica got its last writes before it stopped replying.
+    /// Whether a replica got the last writes of the node before the node stopped replying.
     was_replicated: bool,
     has_restarted: bool,
-    /// It has started without some of its keys.
+    /// Whether the node has started without some of its keys.
     is_incomplete: bool,
     has_own_writes: bool,
     has_missed_loss_of_slots: bool,
@@ -169,7 +169,8 @@ impl AbsenceTracker {
         }
     }
 
-    /// Whether a new process has all keys that any node had. A replica with a link can have later writes than the last poll.
+    /// Whether the new process of a restarted node has all keys that any node of its shard had. The offset of the last poll proves
+    /// that only if no replica had a link, because such a replica can have later writes.
     fn is_complete(&self, member: &Member, start: &Start) -> bool {
         let own = self.nodes.get(&member.id).filter(|node| node.owner == Some(member.id));
         let Some(last) = own.and_then(|node| node.position.as_ref()) else { return start.has_all_keys };
@@ -198,7 +199,7 @@ impl AbsenceTracker {
             if let Some(applied) = &mut node.applied {
                 applied.migrations = new.count_calls(&MIGRATING_COMMANDS);
             }
-            // `last_writes` follows the writes of the former primary.
+            // The former primary is left out here, because `last_writes` follows its writes.
             if *id != old_id
                 && *id != new.id
                 && let Some(last) = &node.position
@@ -333,13 +334,13 @@ impl NodeCopy {
         self.since_applied = SinceApplied { was_owner: true, ..SinceApplied::default() };
     }
 
-    /// The last poll in which it has lost keys, or may have.
+    /// Finds the last poll in which the node has lost keys, or may have lost some.
     fn find_last_loss(&self) -> Option<MonotonicTime> {
         self.lost_keys_at.max(self.dataset.unexplained_fall_at)
     }
 
-    /// Follows a former primary that waits for a sync. A restart can have replaced its replication id, so the polls before its
-    /// failure decide then.
+    /// Decides whether a former primary that waits for a sync has writes that its successor lacks. A restart can have replaced its
+    /// replication id. After a restart, the polls before its failure therefore decide.
     fn follow_own_writes(&mut self, member: &Member, successor: &Member, writes: &ClientWrites) {
         let since = &mut self.since_applied;
         // The winner of a split brain can fail before the loser has copied it.

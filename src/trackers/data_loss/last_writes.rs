@@ -23,11 +23,11 @@ const QUIET_SECONDS: f64 = 300.0;
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LastWrites {
-    /// The offset that a replica must reach, with the time of its last reply; `None` if it has never replied.
+    /// The offset that a replica must reach, with the time of the primary's last reply; `None` if the primary has never replied.
     offset: Option<(u64, MonotonicTime)>,
     /// The replicas that may have all of them.
     receivers: Vec<NodeId>,
-    /// It claimed no slots at that reply, so it took no writes.
+    /// Whether the primary claimed no slots at its last reply, and so took no writes.
     is_idle: bool,
     /// The last reply that showed a new write of a client.
     #[serde(default)]

@@ -34,8 +34,9 @@ pub struct LostWrites {
     pub commands: u64,
     /// Their lowest size in the replication stream.
     pub bytes: u64,
-    /// A time before the first of them, and the last poll that showed the node as a primary, or the time of its restart.
+    /// A time before the first lost write.
     pub after: MonotonicTime,
+    /// The last poll that showed the node as a primary, or the time of its restart.
     pub until: MonotonicTime,
     /// The first poll that showed the loss.
     pub seen_at: MonotonicTime,
@@ -74,14 +75,15 @@ pub(crate) struct ReplicatedMark {
 /// The writes of a node in its last time as a primary.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WriteHistory {
-    /// Its replication id, and that of the primary which it replaced, with the offset at which it left that history.
+    /// The replication id of the node.
     replid: String,
+    /// The replication id of the primary that the node replaced, with the offset at which the node left that history.
     parent: Option<(String, u64)>,
-    /// Its offset at its last reply as a primary.
+    /// The offset of the node at its last reply as a primary, and the time of that reply.
     last: (u64, MonotonicTime),
     /// The counters of the server, with `rdb_changes_since_last_save`.
     readings: Readings<(Calls, Option<u64>)>,
-    /// The sum over resets and restarts.
+    /// The successful calls, added up over resets and restarts.
     calls: Calls,
     /// Oldest first.
     marks: Vec<Mark>,

@@ -73,8 +73,8 @@ fn count_orphaned_keys(count: &KeyCount, slots: &SlotSet) -> Option<u64> {
 /// Orphaned keys: keys in slots that their node neither owns nor imports.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrphanedKeys {
-    /// `DBSIZE` minus the keys in owned and importing slots: the minimum of the last consecutive key counts that found
-    /// any; 0 if the last count found none.
+    /// `DBSIZE` minus the keys in owned and importing slots. It is the lowest result of the last key counts in a row that found
+    /// orphaned keys, and 0 if the last count found none.
     pub keys: u64,
     /// Their slots. Empty on Redis 8.4 and later, which count no keys in slots that the node does not own.
     pub slots: SlotSet,

@@ -35,8 +35,9 @@ pub(crate) struct RollbackTracker {
 #[derive(Clone, Debug)]
 struct Rollback {
     loss: LostWrites,
-    /// The history of the old process, and its offset at its last reply.
+    /// The replication id of the old process.
     replid: String,
+    /// The offset of the old process at its last reply.
     offset: u64,
 }
 
@@ -45,7 +46,7 @@ struct Rollback {
 struct SaveReading {
     at: MonotonicTime,
     offset: u64,
-    /// The changes that its last completed save lacks.
+    /// The changes since the last completed save.
     changes: u64,
     /// `rdb_last_save_time` and `rdb_saves`. One of them changes with each save.
     saved_at: Option<u64>,
@@ -61,14 +62,15 @@ struct SaveHistory {
     process: Process,
     replid: String,
     last: SaveReading,
-    /// The last reply without a running save, and the last one before its latest save began.
+    /// The last reply without a running save.
     last_idle: Option<SaveReading>,
+    /// The last such reply before the latest save began.
     before_save: Option<SaveReading>,
-    /// When the last save before its first reply began.
+    /// When the last save before the first reply of the process began.
     first_save_at: MonotonicTime,
     /// The highest offset after which a client was seen to write.
     written_after: Option<u64>,
-    /// The changes that it has counted as a replica. A full sync can have put them into its file.
+    /// The changes that the process has counted as a replica. A full sync can have put these changes into its file.
     inherited_changes: u64,
 }
 
@@ -134,7 +136,7 @@ impl SaveReading {
         })
     }
 
-    /// Whether so many keys are a negligible part of all its keys.
+    /// Whether `keys` keys are a negligible part of all keys of the node.
     fn are_few(&self, keys: u64) -> bool {
         keys < MIN_LOST_KEYS && is_most_lost(self.keys, keys)
     }

@@ -54,11 +54,13 @@ pub(super) fn list_losses_of_possible_caches(context: &Context<'_>) -> Vec<Findi
     findings
 }
 
-/// The findings for the losses of data that may be a cache, or for all others.
+/// Lists the findings for losses. With `may_be_cache` these are the losses of data that may be a cache, and otherwise all other
+/// losses.
 fn list_losses(context: &Context<'_>, may_be_cache: bool) -> Vec<Finding> {
     let losses = context.history.data_losses.iter().filter(|(_, loss)| loss.may_be_cache == may_be_cache);
     let owners = losses.filter_map(|(id, loss)| Some((context.view.member(*id)?, loss)));
-    // A copy in the memory of a node can vanish at any moment, and one on a silent node when that returns. Backups can wait.
+    // The most urgent loss comes first. A copy in the memory of a node can vanish at any moment, and a copy on a silent node when
+    // that node returns. Backups can wait.
     let owners = owners.sorted_by_cached_key(|(owner, loss)| {
         let copies = find_copies(context, owner, loss);
         (
@@ -283,7 +285,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let when = context.view.format_time(loss.held_until);
     let range =
         if slots.ranges().len() > 3 { format!("{} slots", slots.len()) } else { format!("slots {slots}") };
-    // They may have returned since, or have no owner now.
+    // The slots may have returned to their old owner since, or have no owner now.
     let others = owners.iter().filter(|owner| owner.id != *old_owner).join(", ");
     let target = if others.is_empty() { String::new() } else { format!("They went to {others}. ") };
     let headline = format!("Data lost: {range} left {old_label} without their keys.");

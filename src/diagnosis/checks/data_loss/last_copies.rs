@@ -150,8 +150,10 @@ fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
     if node.is_up() { node.has_failed_to_save() } else { failed_save(context, node.id) != NeverSeen }
 }
 
-/// The nodes of a shard have the same keys, so their disks fill up together. The disk of a missing node is in doubt if another node
-/// of its shard cannot save. So it is if the exporter has seen none of them, and the primary has ended.
+/// Whether the disk of a missing node may be full. The nodes of a shard have the same keys, so their disks fill up together.
+///
+/// The disk is in doubt if another node of the shard cannot save. It is also in doubt if the primary has ended, and the exporter has
+/// seen no node of the shard.
 fn may_have_full_disk(context: &Context<'_>, node: &Member) -> bool {
     let view = context.view;
     let owner = view.primary_of(node).or_else(|| view.find_successor(node)).unwrap_or(node);
@@ -242,7 +244,7 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
     match view.primary_of(node).and_then(|_| find_serving_node(context, node)) {
         None => judge_failed_primary(context, node),
         Some(primary) if primary.is_up() => judge_replica(context, node, primary),
-        // Another server has its address, so its files may be gone.
+        // Another server has the address of the primary, so the primary's files may be gone.
         Some(primary) if !primary.has_its_address() => LastCopy::Probable,
         Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),
     }

@@ -150,7 +150,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));
     }
-    // Servers that hide such keys also delete them when they load a file.
+    // Servers that hide orphaned keys also delete them when they load a file.
     if has_orphans_from_file(member) && !found_in.is_empty() && !has_kept_keys(context, member.id) {
         return Some(finding.in_situation("keys_from_a_file"));
     }

@@ -221,8 +221,8 @@ fn find_explaining_stall<'a>(context: &Context<'a>, failover: &Failover) -> Opti
     stall.filter(|stall| stall.explains(failover.seen_at))
 }
 
-/// The restarts of the old primary since it last served clients. After a request, it may have stopped a moment after the poll that
-/// showed the failover.
+/// Finds the restarts of the old primary since it last served clients. After a requested handover, a restart also counts if the node
+/// stopped a moment after the poll that showed the failover.
 fn find_restarts<'a>(context: &Context<'a>, failover: &Failover) -> Vec<&'a Restart> {
     let uncovered = Duration::try_from_secs_f64(failover.uncovered_seconds).unwrap_or_default();
     let first = failover.seen_at.minus(uncovered).plus(Duration::from_millis(1));
@@ -237,7 +237,7 @@ fn find_restarts<'a>(context: &Context<'a>, failover: &Failover) -> Vec<&'a Rest
     restarts
 }
 
-/// Whether a failover came too soon for the peers to have found a stopped primary failed.
+/// Whether somebody has requested a failover: it came too soon for the peers to have flagged a stopped primary as failed.
 fn was_requested(context: &Context<'_>, failover: &Failover) -> bool {
     context.view.known_node_timeout().is_some_and(|timeout| failover.uncovered_seconds < timeout)
 }

@@ -37,7 +37,8 @@ pub static CHECK: Check = check! {
     metrics: &["node_connected_replicas"],
 };
 
-/// On servers without shard ids, a replaced primary counts as a shard of its own.
+/// Whether the `away` nodes include the missing replica. That can be a replaced primary, which counts as a shard of its own on
+/// servers without shard ids.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let Some(primary) = finding.list_members(away.view).next() else { return false };
     let is_predecessor = |node: &Member| {

@@ -27,7 +27,7 @@ pub(crate) enum Remembered<T> {
 }
 
 impl<T> Remembered<T> {
-    /// Creates it from a value and the time at which that was seen.
+    /// Creates the fact from a value and the time at which that value was seen.
     pub(crate) fn new(seen: Option<(T, MonotonicTime)>, now: MonotonicTime) -> Self {
         seen.map_or(Self::NeverSeen, |(value, at)| Self::Seen { value, age: now.seconds_since(at) })
     }
@@ -42,7 +42,7 @@ pub(in crate::checks) fn observed_seconds(context: &Context<'_>) -> f64 {
     context.history.times.observed_since.map_or(0.0, |since| context.view.polled_at.seconds_since(since))
 }
 
-/// Whether something that was first seen at this time may have begun long before: no earlier poll lacked it.
+/// Whether something that was first seen at this time may have begun long before, because no earlier poll has shown its absence.
 pub(in crate::checks) fn may_be_older(context: &Context<'_>, first_seen: MonotonicTime) -> bool {
     context.history.times.observed_since.is_none_or(|since| first_seen <= since)
 }

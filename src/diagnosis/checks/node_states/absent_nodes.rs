@@ -19,7 +19,7 @@ pub(in crate::checks) fn with_absent_nodes(
     finding.with_nodes(role::ABSENT, list_absent_nodes(context.view, nodes))
 }
 
-/// The same for all nodes that a finding names: in its subject, or by a role.
+/// Like `with_absent_nodes`, for all nodes that a finding names in its subject or by a role.
 pub(in crate::checks) fn with_absent_nodes_of_its_shards(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let mut nodes = finding.list_members(view).collect_vec();

@@ -50,12 +50,13 @@ pub(in crate::checks) fn list_restarts<'a>(context: &Context<'a>, shard: &str) -
 /// One or more restarts that have to do with a finding.
 pub(in crate::checks) struct Restarts<'a> {
     all: Vec<&'a Restart>,
-    /// The last one with the cause that at least half of them point to. If there is no such cause, the last one without its sign.
+    /// The last restart with the cause that at least half of the restarts point to. If there is no such cause, it is the last restart
+    /// with its sign removed.
     typical: Restart,
 }
 
 impl<'a> Restarts<'a> {
-    /// `None` if there are none.
+    /// Sums up the restarts; `None` if there are none.
     pub(in crate::checks) fn new(all: Vec<&'a Restart>) -> Option<Self> {
         let with_sign = all.iter().filter(|restart| restart.sign.is_some());
         let by_cause = group_by(with_sign, |restart| choose_situation(restart));
@@ -88,13 +89,13 @@ impl<'a> Restarts<'a> {
         self.typical.describe_memory() + describe_possible_causes(self.typical.sign)
     }
 
-    /// Makes them the cause of a finding: they follow its text, and decide its steps.
+    /// Makes the restarts the cause of a finding. Their sentences follow its text, and they decide its steps.
     pub(in crate::checks) fn explain(&self, context: &Context<'_>, mut finding: Finding) -> Finding {
         finding.summary += &format!(" {}.{}", self.describe(), self.describe_process());
         self.add_steps(context, self.add_evidence(finding))
     }
 
-    /// Names them at the end of a finding that has another cause.
+    /// Names the restarts at the end of a finding that has another cause.
     pub(in crate::checks) fn mention(&self, mut finding: Finding) -> Finding {
         finding.summary += &format!(" Lately, {}.", self.describe());
         self.add_evidence(finding)

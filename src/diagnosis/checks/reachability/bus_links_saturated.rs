@@ -30,8 +30,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_bus_send_buffer_used_max_bytes"],
 };
 
-/// The lowest magnitudes of lost and of late messages. That of a buffer which only fills is its share of the limit.
+/// The lowest magnitude of a finding about lost messages. A buffer that only fills has its share of the limit as its magnitude.
 const LOSS_MAGNITUDE: f64 = 4.0;
+/// The lowest magnitude of a finding about late messages.
 const DELAY_MAGNITUDE: f64 = 2.0;
 
 /// The fullest send buffer of a node, and `cluster-link-sendbuf-limit`, in bytes.

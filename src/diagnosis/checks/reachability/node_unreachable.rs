@@ -88,7 +88,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     CheckState::from_findings(findings)
 }
 
-/// Heavy loss also makes single polls and probes fail. They are one problem with it.
+/// Evaluates a member, and reports heavy packet loss in place of a missing reply or connection. Such a loss also makes single polls
+/// and probes fail, so they are one problem.
 fn evaluate_path(context: &Context<'_>, member: &Member) -> Option<Finding> {
     match evaluate_member(context, member) {
         Some(finding)
@@ -164,7 +165,7 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
     } else {
         find_situation(error).unwrap_or(NO_NEW_CONNECTION)
     };
-    // The advice is for the first attempt to reach a seed, and this address has worked.
+    // The advice for most causes is about the first attempt to reach a seed. It does not fit here, because this address has worked.
     let cause = if situation == situation::LOGIN_REJECTED { Some(cause) } else { None };
     Some(build_finding(context, member, headline, error, cause).with_details(details).in_situation(situation))
 }

@@ -34,7 +34,8 @@ pub static CHECK: Check = check! {
     metrics: &["voting_primaries_reachable", "quorum_size"],
 };
 
-/// Its steps become those of the group. In a split brain they cannot, because they do not hold the losers.
+/// Whether the `away` nodes explain the lost quorum, whose steps then become those of their group. In a split brain, a finding with
+/// primaries that are down or have a wrong bus port stays apart, because its steps do not hold the losing primaries.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let is_split = !away.view.coverage.conflicting.is_empty();
     let needs_own_steps = [DOWN, role::WRONG].iter().any(|role| !finding.nodes_with_role(role).is_empty());
@@ -96,7 +97,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     let details =
         format!("A failover needs {}. Missing: {}.", format_count(quorum, "vote"), missing.iter().join(", "));
 
-    // They run, but the others cannot reach them.
+    // The missing primaries that reply are cut off: they run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
     let mut wrong = Vec::new();
     let mut ports = Vec::new();
@@ -107,7 +108,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         }
     }
 
-    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
+    // With as many votes on both sides, the side that counts as reachable may be the one that is cut off.
     let isolated = context.view.voting_members().filter(|voter| {
         cut_off.iter().any(|it| it.id == voter.id) || context.view.find_presence(voter) == Presence::CutOff
     });
@@ -137,7 +138,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
     for primary in stopped {
         match choose_recovery(context, primary) {
             Recovery::Promote(replica) => to_promote.push(replica),
-            // Another server has its address, so its files are probably gone.
+            // Another server has the address of the primary, so its files are probably gone.
             _ if !primary.has_its_address() => {}
             Recovery::BringBack { replicas, chosen } => {
                 to_bring_back.extend(replicas.first().copied());

@@ -112,8 +112,8 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
     Some(with_larger_buffers(context, replica, finding))
 }
 
-/// Larger buffers are the first step only for a replica that would catch up, if its primary did not close the link before.
-/// A lag that grows fills any buffer.
+/// Makes larger buffers the first step, but only for a replica that would catch up if its primary did not close the link first. A lag
+/// that grows fills any buffer.
 fn with_larger_buffers(context: &Context<'_>, replica: &LaggingReplica<'_>, finding: Finding) -> Finding {
     let is_over_limit =
         replica.primary.replica_buffer_limit().is_some_and(|limit| replica.queued_bytes() > limit);

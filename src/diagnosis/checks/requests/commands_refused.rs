@@ -120,7 +120,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let rates = refused.iter().map(|(kind, rate, _)| (kind, PerSecond(*rate)));
 
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
-    // No setting lets it accept writes that its AOF does not take.
+    // No setting lets a node accept writes that its AOF does not take.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
     let (title, caused_by) = match refused[..] {
         [("OOM", ..)] => (Some("Full memory"), Some("memory_exhaustion")),

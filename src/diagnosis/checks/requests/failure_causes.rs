@@ -41,14 +41,14 @@ pub(super) fn evaluate_requests<'a>(
     }
 }
 
-/// Why no check of errors can be clear: the other nodes do not show what this one replies.
+/// Returns why no check of errors can be clear: an owner has stopped counting its errors, and the other nodes do not show them.
 pub(super) fn find_uncounted_errors(context: &Context<'_>) -> Option<String> {
     let mut owners = context.replying_nodes().filter(|node| node.member.owns_slots());
     let node = owners.find(|node| node.snapshot.has_stopped_counting_errors())?;
     Some(format!("{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"))
 }
 
-/// The same for the checks that judge all codes.
+/// Returns why a check that judges all error codes cannot be clear: a node's errors belong to no known command, or are not counted.
 pub(super) fn find_unjudged_errors(context: &Context<'_>) -> Option<String> {
     let has_errors = |rates: &RequestRates| rates.unattributed_errors >= context.limits.errors_per_second;
     let node =

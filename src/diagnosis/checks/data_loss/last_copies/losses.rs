@@ -92,7 +92,7 @@ fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
     let Some(primary) = context.view.primary_of(replica).filter(|primary| primary.is_up()) else {
         return false;
     };
-    // After a failover, that primary follows the node that has its slots.
+    // After a failover, the replica's primary follows the node that now has its slots.
     let owner = find_root(context.view, replica).unwrap_or(primary);
     owner.count_calls(&MIGRATING_COMMANDS) == 0
         && replica.row_of(primary.id).is_some_and(|row| !row.slots.difference(&owner.slots).is_empty())

@@ -24,7 +24,7 @@ pub(in crate::checks) enum Recovery<'a> {
     BringBack {
         /// The one that has replied last comes first.
         replicas: Vec<&'a Member>,
-        /// The one to promote. `None` if that depends on whether it still runs, which only its reply shows.
+        /// The replica to promote; `None` if that depends on whether it still runs, which only its reply shows.
         chosen: Option<&'a Member>,
     },
 }
@@ -153,7 +153,8 @@ fn may_replace(context: &Context<'_>, replica: &Member, primary: &Member) -> boo
         return true;
     }
 
-    // The AOF has all writes. Only the election of a replica that has them, too, is faster than the start and as safe.
+    // The primary's AOF has all writes. The election of a replica is faster than a start, but only as safe if the replica has all
+    // writes, too.
     !has_lagged(context, primary) && replica.is_up() && Votes::for_replica(context.view, replica).has_quorum()
 }
 
