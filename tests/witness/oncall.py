@@ -51,6 +51,7 @@ PATTERNS = [
 ]
 # A condition in a text that the operator heeds, besides the questions of decisions.py.
 NEVER_HAD_KEYS = "only if they never had keys"
+KEPT_HOLD = "stays, because these absent nodes may need it"
 
 
 class Operator:
@@ -285,7 +286,11 @@ class Operator:
         self.older.update(re.findall(r"(\S+) is an older copy", output))
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
-            if not lacks_file:
+            # One `rejoin --each` keeps the hold of a shard while it misses a node of that shard.
+            waits_for_dead_node = part.operation == "rejoin" and call.needs_dead_node() and KEPT_HOLD in output
+            if its_status and waits_for_dead_node:
+                self.announced.append(part.line[:300])
+            elif not lacks_file:
                 self.judge_call(part, its_status, output, step["must_succeed"])
             if its_status and part.needs_dead_node():
                 self.notice_dead_hosts(part.nodes)
