@@ -146,5 +146,5 @@ pub(in crate::advice) fn describe_stakes(
         let node = nodes.iter().take(MAX_NAMED_NODES).find(|node| node.id == *id && !figures.is_empty());
         parts.extend(node.map(|node| format!("{} {figures}", to_code(&node.label))));
     }
-    if parts.is_empty() { None } else { Some(parts.join("; ") + ".") }
+    if parts.is_empty() { None } else { Some(parts.join(". ") + ".") }
 }
