@@ -59,6 +59,7 @@ pub use failover::too_few_primaries::CHECK as TOO_FEW_PRIMARIES;
 pub use membership::cluster_not_formed::CHECK as CLUSTER_NOT_FORMED;
 pub use memory::memory_exhaustion::CHECK as MEMORY_EXHAUSTION;
 pub use migrations::migration_stalled::CHECK as MIGRATION_STALLED;
+pub use reachability::cluster_unreachable::CHECK as CLUSTER_UNREACHABLE;
 pub(crate) use reachability::node_failed::CHECK as NODE_FAILED;
 pub use reachability::node_suspected::CHECK as NODE_SUSPECTED;
 pub use reachability::node_unreachable::CHECK as NODE_UNREACHABLE;

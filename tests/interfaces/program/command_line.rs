@@ -112,8 +112,7 @@ fn wrong_arguments_are_reported_with_a_suggestion() {
 
 #[test]
 fn unknown_flag_is_named_unless_it_may_be_a_password() {
-    for flag in ["--cluster.pasword-file", "--configfile", "--redis.addr", "--verbose", "-config.file", "-p"]
-    {
+    for flag in ["--cluster.pasword-file", "--configfile", "--redis.addr", "--quiet", "-config.file", "-p"] {
         for argument in [flag.to_owned(), format!("{flag}=hunter2")] {
             let (code, _, error) = run(&["check", &argument]);
             assert!(code == 4 && error.contains(&format!("unexpected argument '{flag}'")), "{error}");

@@ -17,7 +17,7 @@ use rce_cluster::model::formats::join_first;
 /// How many addresses a finding names, and its steps test.
 const MAX_SERVERS: usize = 3;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub static CHECK: Check = check! {
     code: "cluster_unreachable",
     severity: Severity::P1,
     hold: minutes(1),

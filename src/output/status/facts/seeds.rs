@@ -4,7 +4,7 @@ use super::grouping::group_by_key;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{capitalize, join_first};
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::checks::{CLUSTER_UNREACHABLE, CheckResult};
 
 /// Maximum number of seeds that are named for one error.
 const MAX_SEEDS: usize = 3;
@@ -12,7 +12,7 @@ const MAX_SEEDS: usize = 3;
 /// Whether no node is known, and `cluster_unreachable` reports that.
 pub(in crate::status) fn are_seeds_unreachable(result: &PollResult) -> bool {
     let is_unreachable =
-        |it: &CheckResult| it.check.code == "cluster_unreachable" && !it.state.findings().is_empty();
+        |it: &CheckResult| it.check.is(&CLUSTER_UNREACHABLE) && !it.state.findings().is_empty();
     !result.view.failed_seeds.is_empty() && result.check_results.iter().any(is_unreachable)
 }
 
