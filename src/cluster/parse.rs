@@ -131,6 +131,7 @@ pub fn parse_replies_with_cause(
         exporter_failed_logins: 0,
         exporter_denials: 0,
         own_reads: None,
+        earlier_errors: None,
         connection_probe: ConnectionProbe::NotRecorded,
         pings: Pings::default(),
         is_excerpt: false,

@@ -73,7 +73,7 @@ use slot_move_log::SlotMoveLog;
 use slot_statistics::HotSlotReader;
 use slow_logs::SlowLogReader;
 use start_offset::time_to_second_poll;
-use watched_keys::KeyReader;
+use watched_keys::{KeyReader, KeyWait};
 
 /// What a poller shares with the rest of the exporter.
 #[derive(Clone, Default)]
@@ -146,7 +146,7 @@ impl Poller {
                 Arc::clone(&connector),
                 partial_counts,
             ),
-            key_reader: KeyReader::new(&cluster.service.watched_keys, poll_settings.timeout),
+            key_reader: KeyReader::new(poll_settings, Arc::clone(&connector)),
             prober: Prober::new(poll_settings, Arc::clone(&connector)),
             client_list_reader: ClientListReader::default(),
             blocked_client_reader: BlockedClientReader::default(),
@@ -232,9 +232,11 @@ impl Poller {
             }
 
             // The next poll waits for these replies, because an interrupted query loses its connection.
+            let time_left = interval.saturating_sub(started.elapsed());
+            let slow_logs = self.slow_log_reader.read_on_poll_connections(&mut self.nodes, time_left);
             tokio::select! {
                 () = &mut shutdown => break,
-                () = pinger.watch_poll(self.slow_log_reader.read_on_poll_connections(&mut self.nodes)) => {}
+                () = pinger.watch_poll(slow_logs) => {}
             }
 
             tokio::select! {
@@ -246,24 +248,27 @@ impl Poller {
         }
     }
 
-    /// Starts the probes and counts the keys that are due. Never completes.
+    /// Starts the probes, counts the keys that are due, and reads the remaining watched keys. Never completes.
     async fn work_between_polls(&mut self) {
         if let Some(view) = &self.history.last_view {
             self.prober.start_due(view);
-            self.key_counter.count_due(view, &mut self.schedule).await;
+            tokio::join!(
+                self.key_counter.count_due(view, &mut self.schedule),
+                self.key_reader.finish_reads(view, &mut self.history.own_reads),
+            );
         }
         std::future::pending::<()>().await;
     }
 
     async fn query_within_limit(&mut self) -> Snapshots {
         match self.context.first_poll_limit.take() {
-            Some(limit) => limit.run(Box::pin(self.query_nodes_and_keys())).await,
-            None => self.query_nodes_and_keys().await,
+            Some(limit) => limit.run(Box::pin(self.query_nodes_and_keys(KeyWait::Short))).await,
+            None => self.query_nodes_and_keys(KeyWait::Short).await,
         }
     }
 
     /// Queries all nodes, and then the watched keys. A capture has only the first part, and so no name of a key.
-    async fn query_nodes_and_keys(&mut self) -> Snapshots {
+    async fn query_nodes_and_keys(&mut self, wait: KeyWait) -> Snapshots {
         let (_, mut snapshots) = self.query_cluster().await;
         let Some(view) = &mut snapshots.joined else { return snapshots };
         let own_reads = &mut self.history.own_reads;
@@ -272,8 +277,7 @@ impl Poller {
             own_reads.remove_from(view, self.history.last_view.as_deref());
         }
         if self.key_reader.has_keys() {
-            let reads =
-                self.key_reader.read_keys(view, &mut self.nodes, own_reads, self.schedule.is_slow_poll());
+            let reads = self.key_reader.read_keys(view, own_reads, self.schedule.is_slow_poll(), wait);
             view.watched_keys = Box::pin(reads).await;
         }
         snapshots
@@ -282,9 +286,9 @@ impl Poller {
     /// Polls once: queries the nodes, runs the checks and logs what has changed. If the future is dropped while the checks of a
     /// large cluster run, the next poll begins without history.
     pub async fn poll(&mut self) -> PollResult {
-        let snapshots = self.query_nodes_and_keys().await;
+        let snapshots = self.query_nodes_and_keys(KeyWait::Complete).await;
         let result = self.analyze(snapshots).await;
-        self.slow_log_reader.read_on_poll_connections(&mut self.nodes).await;
+        self.slow_log_reader.read_on_poll_connections(&mut self.nodes, self.poll_settings.interval).await;
         result
     }
 

@@ -1,10 +1,13 @@
 //! Decides which commands a poll sends for the watched keys, and to which nodes. It also keeps these reads out of the counters that
 //! show what applications do.
 
+mod key_request;
 mod key_tracker;
+mod node_permissions;
 mod own_reads;
+mod read_plan;
 mod read_targets;
+mod stream_tracker;
 
-pub use key_tracker::{KeyTracker, NextRead};
 pub use own_reads::OwnReadCounter;
-pub use read_targets::ReadTarget;
+pub use read_plan::ReadPlan;

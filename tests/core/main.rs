@@ -21,3 +21,4 @@ mod pastes;
 mod repair_decisions;
 mod replies;
 mod situations;
+mod watched_keys;

@@ -21,7 +21,7 @@ use super::info::Info;
 use super::migration::MigrationLogEntry;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
-use super::watched_keys::OwnReads;
+use super::watched_keys::{EarlierErrors, OwnReads};
 use command_counts::CommandCounts;
 use error_counts::ErrorCounts;
 use new_connections::ConnectionProbe;
@@ -125,6 +125,9 @@ pub struct NodeSnapshot {
     /// in `info` and `error_counts` are without these reads.
     #[doc(hidden)]
     pub own_reads: Option<OwnReads>,
+    /// The errors that the metrics leave out; `None` if the exporter watches no keys.
+    #[doc(hidden)]
+    pub earlier_errors: Option<EarlierErrors>,
     /// The result of the newest probe with a new connection.
     #[doc(hidden)]
     pub connection_probe: ConnectionProbe,

@@ -3,8 +3,10 @@
 pub mod key_commands;
 pub mod permissions;
 
+use std::fmt;
 use std::sync::Arc;
 
+use super::node_snapshot::error_counts::ErrorCounts;
 use key_commands::KeyCommand;
 
 /// Watched keys of one cluster, at most.
@@ -19,6 +21,9 @@ pub const MAX_GROUPS: usize = 100;
 /// Number of consumer groups above which they are read only once an hour, because the server lists all of them in each reply.
 pub const MAX_LISTED_GROUPS: usize = 1000;
 
+/// Consumer groups of all streams of a cluster that are read in each poll, at most. It limits the memory and the size of a scrape.
+pub const MAX_CLUSTER_GROUPS: usize = 10_000;
+
 /// One key in one poll.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchedKey {
@@ -26,6 +31,35 @@ pub struct WatchedKey {
     pub contents: KeyContents,
     /// The commands that the owner of the key refuses.
     pub refusals: Vec<KeyRefusal>,
+    /// Why its length or its groups are unknown, unless a refusal explains that.
+    pub failure: Option<ReadFailure>,
+}
+
+/// Why a key was not read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReadFailure {
+    /// No node serves its slot.
+    NoOwner,
+    /// The request has failed with this kind of query error, such as `timeout`.
+    Query(&'static str),
+    /// The node has replied with this error code.
+    ErrorReply(&'static str),
+    /// A redirect could not be followed.
+    Redirected,
+    /// The replies have not arrived in time.
+    Late,
+}
+
+impl fmt::Display for ReadFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoOwner => f.write_str("no node serves its slot"),
+            Self::Query(kind) => write!(f, "the request failed with the error {kind}"),
+            Self::ErrorReply(code) => write!(f, "the node replied with {code}"),
+            Self::Redirected => f.write_str("a redirect could not be followed"),
+            Self::Late => f.write_str("no reply in time"),
+        }
+    }
 }
 
 /// What a key holds.
@@ -44,12 +78,15 @@ pub enum KeyContents {
 }
 
 /// The consumer groups of a stream.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub enum StreamGroups {
     /// The node has not listed them.
+    #[default]
     Unknown,
     /// They are more than [`MAX_LISTED_GROUPS`], or their list is longer than a reply may be.
     TooMany,
+    /// With these `count` groups, the cluster would have more than [`MAX_CLUSTER_GROUPS`].
+    OverClusterLimit { count: usize },
     /// `exported` has the first [`MAX_GROUPS`] of `count` groups, without those whose name cannot be a label value.
     Listed { count: usize, exported: Vec<ConsumerGroup> },
 }
@@ -71,10 +108,27 @@ pub struct ConsumerGroup {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyRefusal {
     pub command: KeyCommand,
-    /// Whether the exporter's user lacks a permission. Otherwise the server does not have the command.
-    pub is_denied: bool,
+    pub reason: RefusalReason,
     /// The exporter's user, if the error names it.
     pub user: Option<String>,
+}
+
+/// Why a node refuses a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RefusalReason {
+    /// The server does not have the command.
+    Unsupported,
+    /// The exporter's user may not run the command. The server then does not look at the key.
+    DeniedCommand,
+    /// The exporter's user may run the command, but not with this key.
+    DeniedKey,
+}
+
+impl KeyRefusal {
+    /// Whether the exporter's user lacks a permission.
+    pub fn is_denied(&self) -> bool {
+        self.reason != RefusalReason::Unsupported
+    }
 }
 
 impl WatchedKey {
@@ -105,4 +159,12 @@ pub struct OwnReads {
     pub failed: u64,
     /// Those that the node refused or redirected before they ran.
     pub rejected: u64,
+}
+
+/// The error replies that a node had counted when the exporter first saw it. They contain those to earlier runs of the exporter, so the
+/// metrics leave them out. Prometheus would otherwise see all these errors at once after each restart.
+#[derive(Clone, Debug)]
+pub struct EarlierErrors {
+    pub total: u64,
+    pub by_code: ErrorCounts,
 }

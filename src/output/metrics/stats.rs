@@ -118,7 +118,11 @@ pub(super) static METRICS: &[Metric] = &[
         "Shard channels with subscribers, 7.0 and later",
         from_info("pubsubshard_channels"),
     ),
-    Metric::counter("node_error_replies_total", "Error replies", from_info("total_error_replies")),
+    Metric::counter(
+        "node_error_replies_total",
+        "Error replies (INFO total_error_replies)",
+        Node(count_errors),
+    ),
     Metric::counter(
         "node_errors_total",
         "Error replies by error code; codes that the server itself does not use are counted as other (INFO \
@@ -183,11 +187,21 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
+fn count_errors(snapshot: &NodeSnapshot) -> Option<SampleValue> {
+    let earlier = snapshot.earlier_errors.as_ref().map_or(0, |earlier| earlier.total);
+    Some(snapshot.unsigned("total_error_replies")?.saturating_sub(earlier).into())
+}
+
 /// Emits the error replies by error code, if the server counts them.
 fn emit_errors(snapshot: &NodeSnapshot, emit: &mut EmitSample<'_>) {
     let errors = &snapshot.error_counts;
     if !snapshot.has_stopped_counting_errors() && (errors.is_complete() || errors.iter().next().is_some()) {
-        emit_by_error_code(errors.iter().map(|(code, count)| (to_public_code(code), count)), emit);
+        let earlier = snapshot.earlier_errors.as_ref().map(|earlier| &earlier.by_code);
+        let counts = errors.iter().map(|(code, count)| {
+            let before = earlier.and_then(|earlier| earlier.get(code)).unwrap_or(0);
+            (to_public_code(code), count.saturating_sub(before))
+        });
+        emit_by_error_code(counts, emit);
     }
 }
 

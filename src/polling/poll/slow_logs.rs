@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::task::JoinSet;
@@ -86,13 +87,21 @@ impl SlowLogReader {
         }
     }
 
-    /// Reads the due logs that get no connection of their own, and returns within the timeout.
-    pub(super) async fn read_on_poll_connections(&mut self, nodes: &mut Nodes) {
+    /// Reads the due logs that get no connection of their own, and returns within the `time_left` until the next poll. With less
+    /// than half of the timeout left, it reads none.
+    pub(super) async fn read_on_poll_connections(&mut self, nodes: &mut Nodes, time_left: Duration) {
         let mut queued = std::mem::take(&mut self.queued);
+        if time_left < nodes.connector.timeout / 2 {
+            return;
+        }
+
         let mut queries = Vec::new();
         for (target, client) in &mut nodes.clients {
             let Some(member) = queued.remove(target) else { continue };
-            queries.push(async move { (member.id, read_slow_log(&member, client).await) });
+            queries.push(async move {
+                let log = tokio::time::timeout(time_left, read_slow_log(&member, client)).await;
+                (member.id, log.unwrap_or(Err(SlowLogFailure::Failed)))
+            });
         }
 
         for result in join_all(queries).await {

@@ -23,6 +23,18 @@ use rce_cluster::model::watched_keys::key_commands::KeyCall;
 /// Without probes, a connection whose certificate expires soon is replaced after this long.
 const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);
 
+/// Memory that the replies to one request for watched keys may need, in bytes. It holds a thousand consumer groups with long names.
+const KEY_MEMORY_LIMIT: usize = 2 << 20;
+
+/// The optional commands whose replies grow with what users create, or with the cluster.
+const UNBOUNDED_REPLIES: [CommandId; 5] = [
+    CommandId::SlotMigrations,
+    CommandId::MigrationStatus,
+    CommandId::ClusterLinks,
+    CommandId::HotKeys,
+    CommandId::AclUsers,
+];
+
 /// An open connection. It is only read while a request waits for its replies, so what a node sends without a request fills
 /// the socket and none of our memory.
 pub(super) struct Connection {
@@ -34,6 +46,8 @@ pub(super) struct Connection {
     pub(super) is_broken: bool,
     pub(super) ping: PingState,
     pub(super) last_replies: LastReplies,
+    /// Whether requests leave out the optional commands whose replies can have any length.
+    pub(super) skips_unbounded_replies: bool,
     /// The server takes one name in a CONFIG GET, as Redis 6.2 does.
     has_single_settings: bool,
     /// When the certificates of the TLS handshake expire.
@@ -62,7 +76,7 @@ pub(super) enum Commands<'a> {
     /// CLUSTER SLOT-STATS from the first slot to the last.
     SlotStatistics(u16, u16),
     /// Commands for watched keys.
-    Keys(&'a [KeyCall<'a>]),
+    Keys(&'a [KeyCall]),
 }
 
 /// A query without a complete set of replies.
@@ -100,6 +114,7 @@ impl Connection {
             is_broken: false,
             ping: PingState::Ready,
             last_replies: LastReplies::default(),
+            skips_unbounded_replies: false,
             has_single_settings: false,
             certificate_expiry,
             opened: Instant::now(),
@@ -172,7 +187,7 @@ impl Connection {
             Commands::Due(options, cluster) => self.add_due(&mut request, options, cluster),
             Commands::Only(commands) => {
                 for &id in commands {
-                    if !self.last_replies.is_denied(id) {
+                    if !self.last_replies.is_denied(id) && !self.is_skipped(id) {
                         request.add(id);
                     }
                 }
@@ -191,6 +206,10 @@ impl Connection {
             request.add_marker(self.requests);
         }
         request
+    }
+
+    fn is_skipped(&self, id: CommandId) -> bool {
+        self.skips_unbounded_replies && UNBOUNDED_REPLIES.contains(&id)
     }
 
     fn add_due(&mut self, request: &mut Request, options: QueryOptions<'_>, cluster: &Cluster) {
@@ -216,7 +235,7 @@ impl Connection {
         }
 
         for id in CommandId::ALL {
-            if !options.is_due(id, self.last_replies.get(id), cluster) {
+            if self.is_skipped(id) || !options.is_due(id, self.last_replies.get(id), cluster) {
                 continue;
             }
             if id == CommandId::ConfigGet && self.has_single_settings {
@@ -236,6 +255,9 @@ impl Connection {
     ) -> Result<(Vec<Reply>, Timing), QueryFailure> {
         let mut reader = ReplyReader::new(&mut *self.stream);
         reader.skips_line = self.ping == PingState::Sent;
+        if request.has_key_calls() {
+            reader.memory_limit = KEY_MEMORY_LIMIT;
+        }
 
         let sent_at = system_clock::now();
         let sent = Instant::now();

@@ -44,9 +44,9 @@ impl ConnectionTotals {
     }
 
     /// Counts the replies of a node that deny a command.
-    pub(super) fn count_denials(&self, target: &Target, replies: &[Reply]) {
+    pub(super) fn count_denials<'a>(&self, target: &Target, replies: impl IntoIterator<Item = &'a Reply>) {
         let denials =
-            replies.iter().filter(|reply| matches!(reply, Reply::Error { code, .. } if code == NOPERM));
+            replies.into_iter().filter(|reply| matches!(reply, Reply::Error { code, .. } if code == NOPERM));
         match denials.count() as u64 {
             0 => {}
             count => self.update(target, |totals| totals.denials += count),

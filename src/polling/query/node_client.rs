@@ -31,6 +31,9 @@ use rce_cluster::parse::parse_slot_stats;
 /// Slots in one request for statistics.
 const SLOTS_PER_REQUEST: u16 = 2048;
 
+/// Time for which a node is not queried for long optional replies after they have made its query fail.
+const LONG_REPLIES_PAUSE: Duration = Duration::from_secs(600);
+
 type QueryResult = Result<Responses, QueryFailure>;
 
 /// Queries one node over a persistent connection, which is opened with the first query and again after it was lost.
@@ -45,7 +48,9 @@ pub struct NodeClient {
     /// The addresses to which the target's host name last resolved.
     addresses: Vec<SocketAddr>,
     commands: u64,
-    /// Whether it only examines late replies. Its connections and commands then count as those of a probe.
+    /// Until when the optional commands with long replies are left out.
+    long_replies_paused_until: Option<Instant>,
+    /// Whether it only examines late replies, or reads watched keys. Its connections and commands then count as those of a probe.
     is_probe: bool,
     refused_users: RefusedUsers,
 }
@@ -61,6 +66,7 @@ impl NodeClient {
             backoff: None,
             addresses: Vec::new(),
             commands: 0,
+            long_replies_paused_until: None,
             is_probe: false,
             refused_users: RefusedUsers::default(),
         }
@@ -106,7 +112,7 @@ impl NodeClient {
         }
 
         let cluster = Arc::clone(&self.connector.cluster);
-        let result = self.send(Commands::Due(options, &cluster)).await;
+        let result = self.send_for_poll(Commands::Due(options, &cluster)).await;
         self.sent_pings = self.idle.lock().sent_pings;
         let responses = match result {
             Ok(responses) => responses,
@@ -139,7 +145,7 @@ impl NodeClient {
         commands: &[CommandId],
         mut node: ClassifiedReplies,
     ) -> ClassifiedReplies {
-        match self.send(Commands::Only(commands)).await {
+        match self.send_for_poll(Commands::Only(commands)).await {
             Ok(responses) => {
                 if let Some(connection) = &mut self.idle.lock().connection {
                     connection.last_replies.record_denials(&responses.command_replies);
@@ -170,10 +176,19 @@ impl NodeClient {
         Ok(Some(statistics))
     }
 
-    /// Sends commands for watched keys, and returns one reply for each.
-    pub(crate) async fn read_keys(&mut self, calls: &[KeyCall<'_>]) -> Result<Vec<Reply>, QueryError> {
-        let responses = self.send(Commands::Keys(calls)).await.map_err(|failure| failure.reason.error)?;
-        Ok(responses.key_replies)
+    /// Sends commands for watched keys, and returns one reply for each. The client must not be that of the polls.
+    pub(crate) async fn read_keys(&mut self, calls: &[KeyCall]) -> Result<Vec<Reply>, QueryError> {
+        self.is_probe = true;
+        let result = self.send(Commands::Keys(calls)).await;
+        self.report_probe_commands();
+        // No poll takes the waits of this client.
+        self.idle.lock().take_waits(system_clock::now());
+        Ok(result.map_err(|failure| failure.reason.error)?.key_replies)
+    }
+
+    fn report_probe_commands(&mut self) {
+        let commands = std::mem::take(&mut self.commands);
+        self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
     }
 
     /// Sends CLIENT LIST; `None` if the query fails. The error is dropped, because it could quote names of clients.
@@ -191,8 +206,7 @@ impl NodeClient {
     pub(crate) async fn ping(&mut self, timeout: Duration) -> Option<RoundTrip> {
         self.is_probe = true;
         let timing = self.send_within(Commands::Only(&[]), timeout).await.ok()?.timing;
-        let commands = std::mem::take(&mut self.commands);
-        self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
+        self.report_probe_commands();
         Some(RoundTrip { sent_at: timing.sent_at, replied_at: timing.sent_at.plus(timing.response_time?) })
     }
 
@@ -200,10 +214,57 @@ impl NodeClient {
         self.send_within(commands, self.connector.timeout).await
     }
 
-    /// Sends a request over the open connection or a new one.
+    /// Sends a request over the open connection or a new one. A failure has no effect on later polls.
     async fn send_within(&mut self, commands: Commands<'_>, timeout: Duration) -> QueryResult {
+        let deadline = Deadline::after(Instant::now(), timeout);
+        match self.send_over_open_connection(commands, deadline).await {
+            Some(result) => result,
+            // Boxed because it is rare: otherwise the futures of all queries would have space for it.
+            None => Box::pin(self.connect_and_send(commands, deadline)).await,
+        }
+    }
+
+    /// Sends a request that decides whether the node is up. Only its failures on a new connection start a pause.
+    async fn send_for_poll(&mut self, commands: Commands<'_>) -> QueryResult {
         let started = Instant::now();
-        let deadline = Deadline::after(started, timeout);
+        let deadline = Deadline::after(started, self.connector.timeout);
+        let reused = self.send_over_open_connection(commands, deadline).await;
+        let is_new_connection = reused.is_none();
+
+        let mut result = match reused {
+            Some(result) => result,
+            None => Box::pin(self.connect_and_send(commands, deadline)).await,
+        };
+        if has_too_long_replies(&result) {
+            result = Box::pin(self.send_without_long_replies(commands, deadline)).await.or(result);
+        }
+
+        if is_new_connection {
+            let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
+            if let Err(QueryFailure { reason, .. }) = &result {
+                self.backoff =
+                    Some(Backoff::new(failures, started, self.connector.max_backoff, reason.clone()));
+            }
+        }
+        result
+    }
+
+    /// Repeats a request without the optional commands that can have long replies. If that succeeds, they get a pause.
+    async fn send_without_long_replies(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
+        self.long_replies_paused_until = Some(Instant::now() + LONG_REPLIES_PAUSE);
+        let result = self.connect_and_send(commands, deadline).await;
+        if result.is_err() {
+            self.long_replies_paused_until = None;
+        }
+        result
+    }
+
+    /// `None` if there is no open connection.
+    async fn send_over_open_connection(
+        &mut self,
+        commands: Commands<'_>,
+        deadline: Deadline,
+    ) -> Option<QueryResult> {
         // Probes see a new certificate without giving up the old connection.
         let certificate_seconds = if self.connector.has_probes() {
             0.0
@@ -211,23 +272,13 @@ impl NodeClient {
             self.connector.cluster.limits.certificate_remaining_seconds
         };
 
-        let open = self.idle.lock().take_for_query(certificate_seconds);
-        if let Some(connection) = open {
-            match self.send_over(connection, commands, deadline).await {
-                // Closed since the last poll: the server was restarted, has a `timeout` setting, or somebody sent CLIENT
-                // KILL. Only a new connection shows whether the node is up now.
-                Err(failure) if failure.is_closed_before_reply() => {}
-                result => return result,
-            }
+        let connection = self.idle.lock().take_for_query(certificate_seconds)?;
+        match self.send_over(connection, commands, deadline).await {
+            // Closed since the last poll: the server was restarted, has a `timeout` setting, or somebody sent CLIENT
+            // KILL. Only a new connection shows whether the node is up now.
+            Err(failure) if failure.is_closed_before_reply() => None,
+            result => Some(result),
         }
-
-        // Boxed because it is rare: otherwise the futures of all queries would have space for it.
-        let result = Box::pin(self.connect_and_send(commands, deadline)).await;
-        let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
-        if let Err(QueryFailure { reason, .. }) = &result {
-            self.backoff = Some(Backoff::new(failures, started, self.connector.max_backoff, reason.clone()));
-        }
-        result
     }
 
     /// Sends a request over a new connection; again if the password is refused and there is a newer one.
@@ -337,6 +388,8 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
+        connection.skips_unbounded_replies =
+            self.long_replies_paused_until.is_some_and(|until| Instant::now() < until);
         let request = connection.next_request(commands);
         let sent_at = system_clock::now();
         let result = connection.exchange(&request, deadline).await;
@@ -347,14 +400,23 @@ impl NodeClient {
         let (replies, timing) = result?;
         self.commands += replies.len() as u64;
         // The errors for watched keys are taken out of the counters themselves.
-        if !matches!(commands, Commands::Keys(_)) {
-            self.connector.totals.count_denials(&self.target, &replies);
+        self.connector.totals.count_denials(&self.target, request.skip_key_replies(&replies));
+        if matches!(commands, Commands::Keys(_))
+            && let Some(refusal @ Reply::Error { .. }) = request.find_marker_reply(&replies)
+        {
+            connection.last_replies.record_denials(&[timing.command_reply(CommandId::Ping, refusal.clone())]);
         }
 
         let responses = request.assign(replies, timing);
         self.idle.lock().connection = responses.is_ok().then_some(connection);
         responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })
     }
+}
+
+/// Whether the replies were too long for the exporter, or for the output buffer of the server.
+fn has_too_long_replies(result: &QueryResult) -> bool {
+    let Err(QueryFailure { reason, .. }) = result else { return false };
+    matches!(reason.error, QueryError::TooLarge { .. }) || reason.cause == ErrorCause::RepliesCutOff
 }
 
 fn is_login_refused(result: &QueryResult) -> bool {

@@ -55,11 +55,19 @@ pub(super) struct ReplyReader<'a> {
     pub(super) first_byte_at: Option<Instant>,
     /// Whether the reply to an earlier PING comes first. It is one line.
     pub(super) skips_line: bool,
+    /// Memory that the replies may need, in bytes.
+    pub(super) memory_limit: usize,
 }
 
 impl<'a> ReplyReader<'a> {
     pub(super) fn new(stream: &'a mut dyn ByteStream) -> Self {
-        Self { stream, received: Received::default(), first_byte_at: None, skips_line: false }
+        Self {
+            stream,
+            received: Received::default(),
+            first_byte_at: None,
+            skips_line: false,
+            memory_limit: MEMORY_LIMIT,
+        }
     }
 
     /// Sends a request and reads a reply to each of its commands, and further replies if they came with the last one. `None`
@@ -68,7 +76,7 @@ impl<'a> ReplyReader<'a> {
         // A server that refuses a connection sends the reason and closes. It is to be read even if the write fails; the read
         // after it fails then, too.
         let _failed = self.send(request).await;
-        let mut decoder = ReplyDecoder::new(MEMORY_LIMIT);
+        let mut decoder = ReplyDecoder::new(self.memory_limit);
         let mut replies = Vec::with_capacity(commands);
         while replies.len() < commands {
             poll_fn(|context| self.poll_replies(context, &mut decoder, &mut replies)).await?;
@@ -114,7 +122,8 @@ impl<'a> ReplyReader<'a> {
                 Ok(Some(reply)) => replies.push(reply),
                 Ok(None) => return Poll::Ready(Some(())),
                 Err(error) => {
-                    self.received.exceeded_limit = (error == DecodeError::TooLarge).then_some(MEMORY_LIMIT);
+                    self.received.exceeded_limit =
+                        (error == DecodeError::TooLarge).then_some(self.memory_limit);
                     return Poll::Ready(None);
                 }
             }

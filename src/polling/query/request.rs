@@ -121,15 +121,33 @@ impl Request {
     }
 
     /// Adds commands for watched keys.
-    pub(super) fn add_key_calls(&mut self, calls: &[KeyCall<'_>]) {
+    pub(super) fn add_key_calls(&mut self, calls: &[KeyCall]) {
         let mut command = redis::Cmd::new();
         for call in calls {
             command.clear();
-            for word in call.list_words() {
-                command.arg(word);
-            }
+            call.write_words(|words| {
+                command.arg(words);
+            });
             self.push(&command, ExpectedReply::Key);
         }
+    }
+
+    /// Whether it reads watched keys.
+    pub(super) fn has_key_calls(&self) -> bool {
+        self.expected.iter().any(|expected| matches!(expected, ExpectedReply::Key))
+    }
+
+    /// The replies to all commands but those for watched keys.
+    pub(super) fn skip_key_replies<'a>(&'a self, replies: &'a [Reply]) -> impl Iterator<Item = &'a Reply> {
+        let pairs = self.expected.iter().zip(replies);
+        pairs.filter(|(expected, _)| !matches!(expected, ExpectedReply::Key)).map(|(_, reply)| reply)
+    }
+
+    /// The reply to the PING that ends the request.
+    pub(super) fn find_marker_reply<'a>(&self, replies: &'a [Reply]) -> Option<&'a Reply> {
+        let position =
+            self.expected.iter().rposition(|expected| matches!(expected, ExpectedReply::Marker(_)));
+        replies.get(position?)
     }
 
     /// Ends the request.

@@ -3,33 +3,113 @@
 //! The exporter knows its own reads. It sends one `ASKING` for each of them, so the calls of `ASKING` also show the reads of a second
 //! exporter. Further calls are those of applications.
 
+use std::collections::BTreeMap;
+
 use super::calls::Calls;
 use crate::counters::count_growth;
+use rce_cluster::model::error_codes::NOPERM;
 use rce_cluster::model::watched_keys::OwnReads;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 
+/// The codes with which a node rejects the read of an exporter, the most likely first.
+const CODES_OF_REJECTED_READS: [&str; 2] = ["ASK", NOPERM];
+
+/// The same for a read that runs and fails.
+const CODES_OF_FAILED_READS: [&str; 3] = ["NOGROUP", "WRONGTYPE", "ERR"];
+
+/// The reads of other exporters that got an error.
+#[derive(Clone, Copy, Default)]
+pub(super) struct ForeignErrors {
+    failed: f64,
+    rejected: f64,
+}
+
+impl ForeignErrors {
+    /// Removes them from the errors by code. Those of this exporter are in no snapshot.
+    pub(super) fn remove_from(mut self, errors: &mut BTreeMap<&'static str, f64>) {
+        let kinds = [
+            (&mut self.rejected, &CODES_OF_REJECTED_READS[..]),
+            (&mut self.failed, &CODES_OF_FAILED_READS[..]),
+        ];
+        for (left, codes) in kinds {
+            for code in codes {
+                if let Some(count) = errors.get_mut(code) {
+                    *count -= take_up_to(left, *count);
+                }
+            }
+        }
+    }
+}
+
 /// Removes the reads between two replies from the calls in that time. `now` and `before` are the exporter's own reads at these replies.
-pub(super) fn remove_key_reads(commands: &mut [Calls<'_>], now: OwnReads, before: OwnReads) {
+pub(super) fn remove_key_reads(commands: &mut [Calls<'_>], now: OwnReads, before: OwnReads) -> ForeignErrors {
+    let mut succeeded = count_growth(now.succeeded, before.succeeded) as f64;
     let mut failed = count_growth(now.failed, before.failed) as f64;
     let mut rejected = count_growth(now.rejected, before.rejected) as f64;
-    let own_successes = count_growth(now.succeeded, before.succeeded) as f64;
-
-    let asking = commands.iter().find(|calls| KeyCommand::Asking.is_counted_as(calls.name));
-    let marked = asking.map_or(0.0, |calls| calls.executed);
-    let mut succeeded = own_successes.max(marked - failed - rejected);
+    let mut foreign = (count_marks(commands) - succeeded - failed - rejected).max(0.0);
 
     // `TYPE` comes first. So what is left over stays with the commands that applications use most.
-    for command in KeyCommand::ALL.into_iter().filter(|command| command.reads_key()) {
-        let Some(calls) = commands.iter_mut().find(|calls| command.is_counted_as(calls.name)) else {
-            continue;
-        };
-
-        let successes = take_up_to(&mut succeeded, calls.executed - calls.failed);
-        let failures = take_up_to(&mut failed, calls.failed);
-        calls.executed -= successes + failures;
-        calls.failed -= failures;
+    let mut errors = ForeignErrors::default();
+    for command in list_reading_commands() {
+        let Some(calls) = find_calls(commands, command) else { continue };
+        calls.executed -= take_up_to(&mut succeeded, calls.executed - calls.failed);
+        remove_failures(calls, &mut failed);
         calls.rejected -= take_up_to(&mut rejected, calls.rejected);
+
+        calls.executed -= take_up_to(&mut foreign, calls.executed - calls.failed);
+        if command == KeyCommand::Type {
+            errors.rejected += remove_rejections(calls, &mut foreign);
+        }
     }
+
+    // Other errors are those of applications, unless no successful read explains a mark.
+    for command in list_reading_commands() {
+        let Some(calls) = find_calls(commands, command) else { continue };
+        errors.rejected += remove_rejections(calls, &mut foreign);
+        errors.failed += remove_failures(calls, &mut foreign);
+    }
+    errors
+}
+
+/// Removes only the rejected calls of `TYPE` that have a mark. It is for an exporter without watched keys, next to one with some.
+pub(super) fn remove_rejected_key_reads(commands: &mut [Calls<'_>]) -> ForeignErrors {
+    let mut marks = count_marks(commands);
+    if marks <= 0.0 {
+        return ForeignErrors::default();
+    }
+
+    let Some(calls) = find_calls(commands, KeyCommand::Type) else { return ForeignErrors::default() };
+    ForeignErrors { rejected: remove_rejections(calls, &mut marks), failed: 0.0 }
+}
+
+fn list_reading_commands() -> impl Iterator<Item = KeyCommand> {
+    KeyCommand::ALL.into_iter().filter(|command| command.reads_key())
+}
+
+fn find_calls<'a, 'b>(commands: &'a mut [Calls<'b>], command: KeyCommand) -> Option<&'a mut Calls<'b>> {
+    commands.iter_mut().find(|calls| command.is_counted_as(calls.name))
+}
+
+/// The calls of `ASKING`, also those that the node has denied.
+fn count_marks(commands: &[Calls<'_>]) -> f64 {
+    let name = KeyCommand::Asking.definition().name;
+    let asking = commands.iter().find(|calls| &**calls.name == name);
+    asking.map_or(0.0, |calls| calls.executed + calls.rejected)
+}
+
+/// Removes as many failed calls as are `left`, and returns their number.
+fn remove_failures(calls: &mut Calls<'_>, left: &mut f64) -> f64 {
+    let failures = take_up_to(left, calls.failed);
+    calls.executed -= failures;
+    calls.failed -= failures;
+    failures
+}
+
+/// Removes as many rejected calls as are `left`, and returns their number.
+fn remove_rejections(calls: &mut Calls<'_>, left: &mut f64) -> f64 {
+    let rejections = take_up_to(left, calls.rejected);
+    calls.rejected -= rejections;
+    rejections
 }
 
 /// Subtracts at most `limit` from `left`, and returns how much that was.

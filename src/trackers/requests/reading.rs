@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::calls::{Calls, list_calls};
 use super::facts::divide;
 use super::failing_redirects::RedirectRates;
-use super::key_reads::remove_key_reads;
+use super::key_reads::{remove_key_reads, remove_rejected_key_reads};
 use crate::counters::{Span, count_growth};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_view::Member;
@@ -226,8 +226,17 @@ impl RequestReading {
 
         let counts = self.commands.as_deref().zip(earlier.commands.as_deref());
         let mut commands = counts.map(|(now, before)| list_calls(now, before, span));
-        if let (Some(commands), Some(own_reads)) = (&mut commands, self.own_reads) {
-            remove_key_reads(commands, own_reads, earlier.own_reads.unwrap_or_default());
+        let mut errors = count_errors(&self.errors, &earlier.errors, span, ignored);
+        if let Some(commands) = &mut commands {
+            let of_other_exporters = match self.own_reads {
+                Some(own_reads) => {
+                    remove_key_reads(commands, own_reads, earlier.own_reads.unwrap_or_default())
+                }
+                None => remove_rejected_key_reads(commands),
+            };
+            if let Some(errors) = &mut errors {
+                of_other_exporters.remove_from(errors);
+            }
         }
 
         Growth {
@@ -235,7 +244,7 @@ impl RequestReading {
             is_primary: self.processed.is_primary,
             has_imported: self.imported_bytes > earlier.imported_bytes,
             commands,
-            errors: count_errors(&self.errors, &earlier.errors, span, ignored),
+            errors,
             estimated_requests: self.processed.estimate_requests_since(earlier.processed, span),
             own_commands: own_commands - self.processed.count_own_pings_since(earlier.processed),
             own_refused_pings: if self.refuses_pings { own_commands.max(1.0) } else { 0.0 },

@@ -1,243 +1,296 @@
 //! Follows one watched key from poll to poll.
 //!
-//! The commands for a key depend on its type and its consumer groups. Both are remembered, so one request is enough until they change.
+//! The commands for a key depend on its type. The type is remembered, so one request is enough for the length until the type changes.
 
 use std::sync::Arc;
-use std::time::Duration;
 
+use super::node_permissions::{NodePermissions, parse_refusal};
 use super::read_targets::{ReadTarget, Redirect, find_owner};
+use super::stream_tracker::StreamTracker;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::error_codes::NOPERM;
-use rce_cluster::model::errors::{QueryError, find_denied_user};
+use rce_cluster::model::error_codes::to_public_code;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::compute_slot;
-use rce_cluster::model::time::{MonotonicTime, WallTime};
+use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
-use rce_cluster::model::watched_keys::{KeyContents, KeyRefusal, StreamGroups, WatchedKey};
-use rce_cluster::parse::{parse_pending_age, parse_stream_groups};
+use rce_cluster::model::watched_keys::{
+    KeyContents, KeyRefusal, ReadFailure, RefusalReason, StreamGroups, WatchedKey,
+};
 
-/// Time for which the groups of a stream are not listed after they were too many.
-const GROUPS_PAUSE: Duration = Duration::from_secs(3600);
+/// Requests for one key in one poll, at most. A stream that is seen for the first time needs five, and each redirect one more.
+const MAX_REQUESTS: usize = 8;
 
 /// The reply to `TYPE` for a key that does not exist.
 pub(super) const NO_TYPE: &str = "none";
 
-/// What follows the replies for a key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NextRead {
-    /// Nothing in this poll.
-    Done,
-    /// Another request, because the key has changed or moved.
-    At(ReadTarget),
+/// What a request reads. Lengths have requests of their own, so that no list of groups can hide them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ReadStage {
+    Length,
+    Groups,
+}
+
+/// The read of a key that is due, or whose replies are missing.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct DueRead {
+    pub(super) stage: ReadStage,
+    pub(super) target: ReadTarget,
+}
+
+/// The node whose replies are added.
+pub(super) struct ReplySource<'a> {
+    pub(super) view: &'a ClusterView,
+    pub(super) permissions: &'a NodePermissions,
+    /// The present time by the clock of the node.
+    pub(super) server_time: WallTime,
 }
 
 /// What is known of one key.
 #[derive(Clone, Debug)]
-pub struct KeyTracker {
+pub(super) struct KeyTracker {
     name: Arc<str>,
     slot: u16,
-    /// What this poll has read.
-    contents: KeyContents,
     /// The node that had the slot at the last read.
-    owner: Option<NodeId>,
+    pub(super) owner: Option<NodeId>,
+    pub(super) due: Option<DueRead>,
+    /// The requests for it in this poll.
+    requests: usize,
+    /// The result of the last read, without the groups. It stands in while the replies of a poll are missing.
+    contents: KeyContents,
+    /// Why the last read has failed.
+    failure: Option<ReadFailure>,
     /// The command for its length; `None` unless it had a type with entries at the last read.
     length_command: Option<KeyCommand>,
-    /// The exported groups at the last read.
-    groups: Vec<Arc<str>>,
-    /// Until when its groups are not listed.
-    groups_paused_until: Option<MonotonicTime>,
-    /// Whether its groups were in a reply that was too large, and have not been read since.
-    has_suspected_groups: bool,
-    /// The commands that are not sent again, because a node logs each refusal.
-    refusals: Vec<KeyRefusal>,
+    pub(super) stream: StreamTracker,
+    /// The commands that the owner allows, but not with this key.
+    denials: Vec<KeyRefusal>,
+    /// Whether the next request tries the permissions for the key, because the owner has not accepted it yet.
+    pub(super) is_on_trial: bool,
 }
 
 impl KeyTracker {
-    pub fn new(name: &Arc<str>) -> Self {
+    pub(super) fn new(name: &Arc<str>) -> Self {
         Self {
             name: Arc::clone(name),
             slot: compute_slot(name.as_bytes()),
-            contents: KeyContents::Unknown,
             owner: None,
+            due: None,
+            requests: 0,
+            contents: KeyContents::Unknown,
+            failure: None,
             length_command: None,
-            groups: Vec::new(),
-            groups_paused_until: None,
-            has_suspected_groups: false,
-            refusals: Vec::new(),
+            stream: StreamTracker::default(),
+            denials: Vec::new(),
+            is_on_trial: true,
         }
     }
 
-    /// Begins a poll, and returns where the key is read first.
-    pub fn start_poll(&mut self, view: &ClusterView) -> NextRead {
-        self.groups_paused_until.take_if(|until| *until <= view.polled_at);
-        let Some(target) = find_owner(view, self.slot, self.owner) else { return NextRead::Done };
+    /// Makes the length due at the owner of the key.
+    pub(super) fn start_poll(&mut self, view: &ClusterView) {
+        self.stream.start_poll(view.polled_at);
+        self.requests = 0;
+
+        let Some(target) = find_owner(view, self.slot, self.owner) else {
+            self.contents = KeyContents::Unknown;
+            self.fail(ReadFailure::NoOwner);
+            return;
+        };
 
         // Each node has its own permissions.
         let earlier_owner = self.owner.replace(target.node);
-        if earlier_owner != self.owner {
-            self.retry_refused_commands();
-        }
-
-        if self.is_refused(KeyCommand::Type) { NextRead::Done } else { NextRead::At(target) }
+        self.is_on_trial |= earlier_owner != self.owner;
+        self.due = Some(DueRead { stage: ReadStage::Length, target });
     }
 
-    /// Ends a poll, and returns what it has read.
-    pub fn end_poll(&mut self) -> WatchedKey {
-        let contents = std::mem::replace(&mut self.contents, KeyContents::Unknown);
-        WatchedKey { name: Arc::clone(&self.name), contents, refusals: self.refusals.clone() }
+    /// Whether the owner has denied the key for any command.
+    pub(super) fn is_denied(&self) -> bool {
+        !self.denials.is_empty()
     }
 
-    /// The reads of the next request. The first one is `TYPE`.
-    pub fn list_reads(&self) -> Vec<KeyCall<'_>> {
-        let call = |command, group| KeyCall { command, key: &self.name, group };
-        let mut reads = vec![call(KeyCommand::Type, None)];
-        reads.extend(self.length_command.map(|command| call(command, None)));
+    /// Whether the owner has denied the key for `TYPE`, without which nothing is read.
+    pub(super) fn is_hidden(&self) -> bool {
+        self.denials.iter().any(|denial| denial.command == KeyCommand::Type)
+    }
 
-        if self.lists_groups() {
-            reads.push(call(KeyCommand::StreamGroups, None));
-            reads.extend(self.groups.iter().map(|group| call(KeyCommand::OldestPending, Some(group))));
+    /// The reads that are due and allowed; empty if the first one is not allowed, on which the others depend.
+    pub(super) fn list_reads(&self, stage: ReadStage, permissions: &NodePermissions) -> Vec<KeyCall> {
+        let mut reads = match stage {
+            ReadStage::Length => self.list_length_reads(),
+            ReadStage::Groups if self.stream.is_paused() => return Vec::new(),
+            ReadStage::Groups => self.stream.list_reads(&self.name),
+        };
+
+        if reads.first().is_some_and(|first| self.is_refused(first.command, permissions)) {
+            return Vec::new();
         }
-
-        reads.retain(|read| !self.is_refused(read.command));
+        reads.retain(|read| !self.is_refused(read.command, permissions));
         reads
     }
 
-    /// Whether its next request lists consumer groups.
-    pub fn lists_groups(&self) -> bool {
-        self.length_command == Some(KeyCommand::StreamLength) && self.groups_paused_until.is_none()
+    fn list_length_reads(&self) -> Vec<KeyCall> {
+        let commands = [KeyCommand::Type].into_iter().chain(self.length_command);
+        commands.map(|command| KeyCall::with_key(command, &self.name)).collect()
     }
 
-    /// Adds the replies to [`Self::list_reads`], each with its command, from the node of `target`.
-    pub fn add_replies(
-        &mut self,
-        replies: &[(KeyCommand, Reply)],
-        target: ReadTarget,
-        view: &ClusterView,
-        server_time: WallTime,
-    ) -> NextRead {
-        if self.lists_groups() {
-            self.has_suspected_groups = false;
-        }
+    fn is_refused(&self, command: KeyCommand, permissions: &NodePermissions) -> bool {
+        let is_denied = self.denials.iter().any(|denial| denial.command == command);
+        permissions.is_refused(command) || (is_denied && !self.is_on_trial)
+    }
+
+    /// Adds the replies to [`Self::list_reads`]. Another read is then due if the key has changed or moved, or has groups.
+    pub(super) fn add_replies(&mut self, replies: &[(KeyCall, Reply)], source: &ReplySource<'_>) {
+        let Some(due) = self.due else { return };
+        let Some((_, first)) = replies.first() else { return };
+        self.requests += 1;
 
         if let Some(redirect) = replies.iter().find_map(|(_, reply)| Redirect::from_reply(reply)) {
-            let next = redirect.follow(view, self.slot);
-            let possible = next.filter(|next| !next.needs_asking || !self.is_refused(KeyCommand::Asking));
-            return possible.map_or(NextRead::Done, NextRead::At);
-        }
-        for (command, reply) in replies {
-            self.add_refusal(*command, reply);
+            self.follow_redirect(&redirect, due.stage, source);
+            return;
         }
 
-        let find_reply = |wanted| replies.iter().find(|(command, _)| *command == wanted).map(|(_, it)| it);
-        let Some(type_name) = find_reply(KeyCommand::Type).and_then(Reply::text) else {
-            return NextRead::Done;
+        self.add_denials(replies);
+        let next_stage = match (first, due.stage) {
+            // The stream was deleted or replaced after its length was read.
+            (Reply::Error { code, .. }, ReadStage::Groups) if code == "ERR" || code == "WRONGTYPE" => {
+                self.stream.forget_values();
+                Some(ReadStage::Length)
+            }
+            (Reply::Error { code, .. }, _) => {
+                self.fail(ReadFailure::ErrorReply(to_public_code(code)));
+                return;
+            }
+            (_, ReadStage::Length) => self.add_length(first.text().unwrap_or_default(), replies),
+            (_, ReadStage::Groups) => self.add_groups(first, replies, source),
         };
 
+        match next_stage {
+            Some(stage) if self.requests < MAX_REQUESTS => self.due = Some(DueRead { stage, ..due }),
+            Some(_) => self.fail(ReadFailure::Late),
+            None => self.due = None,
+        }
+    }
+
+    fn follow_redirect(&mut self, redirect: &Redirect<'_>, stage: ReadStage, source: &ReplySource<'_>) {
+        let lacks_asking = source.permissions.is_refused(KeyCommand::Asking);
+        match redirect.follow(source.view, self.slot) {
+            Some(target) if self.requests < MAX_REQUESTS && !(target.needs_asking && lacks_asking) => {
+                self.due = Some(DueRead { stage, target });
+            }
+            _ => self.fail(ReadFailure::Redirected),
+        }
+    }
+
+    fn add_denials(&mut self, replies: &[(KeyCall, Reply)]) {
+        if self.is_on_trial {
+            self.is_on_trial = false;
+            self.denials.clear();
+        }
+
+        for (call, reply) in replies {
+            if let Some(refusal) = parse_refusal(call.command, reply)
+                && refusal.reason == RefusalReason::DeniedKey
+                && !self.denials.contains(&refusal)
+            {
+                self.denials.push(refusal);
+            }
+        }
+    }
+
+    /// Returns what is read next.
+    fn add_length(&mut self, type_name: &str, replies: &[(KeyCall, Reply)]) -> Option<ReadStage> {
         let length_command = KeyCommand::for_length_of(type_name);
         let has_new_type = length_command != self.length_command;
         if has_new_type {
             self.length_command = length_command;
-            self.groups.clear();
+            self.stream = StreamTracker::default();
         }
 
-        let length = length_command.and_then(find_reply).and_then(Reply::unsigned);
-        let mut has_new_groups = false;
+        let length_reply = replies.iter().find(|(call, _)| Some(call.command) == length_command);
+        let length = length_reply.and_then(|(_, reply)| reply.unsigned());
         self.contents = match length_command {
             None if type_name == NO_TYPE => KeyContents::Missing,
             None => KeyContents::OtherType(type_name.to_owned()),
-            Some(KeyCommand::StreamLength) => {
-                let groups = self.read_groups(replies, server_time);
-                has_new_groups = self.remember_groups(&groups, view.polled_at);
-                KeyContents::Stream { length, groups }
-            }
+            Some(KeyCommand::StreamLength) => KeyContents::Stream { length, groups: StreamGroups::Unknown },
             Some(_) => KeyContents::Collection { length },
         };
 
-        let is_incomplete = has_new_groups || (has_new_type && length_command.is_some());
-        if is_incomplete { NextRead::At(target) } else { NextRead::Done }
+        match length_command {
+            Some(_) if has_new_type => Some(ReadStage::Length),
+            Some(KeyCommand::StreamLength) => Some(ReadStage::Groups),
+            _ => None,
+        }
     }
 
-    /// Parses the groups, and gives each the age from its `XPENDING`.
-    fn read_groups(&self, replies: &[(KeyCommand, Reply)], server_time: WallTime) -> StreamGroups {
-        if self.groups_paused_until.is_some() {
-            return StreamGroups::TooMany;
+    /// Returns what is read next.
+    fn add_groups(
+        &mut self,
+        list: &Reply,
+        replies: &[(KeyCall, Reply)],
+        source: &ReplySource<'_>,
+    ) -> Option<ReadStage> {
+        if self.stream.is_paused() {
+            return None;
         }
 
-        let replies_to = |wanted| replies.iter().filter(move |(command, _)| *command == wanted);
-        let Some((_, list)) = replies_to(KeyCommand::StreamGroups).next() else {
-            return StreamGroups::Unknown;
-        };
-        let mut groups = parse_stream_groups(list);
+        let lacks_age = self.stream.add_list(list, replies, source.view.polled_at, source.server_time);
+        let can_read_age = !self.is_refused(KeyCommand::OldestPending, source.permissions);
+        (lacks_age && can_read_age).then_some(ReadStage::Groups)
+    }
 
-        if let StreamGroups::Listed { exported, .. } = &mut groups {
-            for (name, (_, reply)) in self.groups.iter().zip(replies_to(KeyCommand::OldestPending)) {
-                if let Some(group) = exported.iter_mut().find(|group| group.name == *name) {
-                    group.oldest_pending_age = parse_pending_age(reply, server_time);
-                }
+    /// Ends the read that is due, and drops the values that it would have renewed.
+    pub(super) fn skip_read(&mut self) {
+        let due = self.due.take();
+        if due.is_some_and(|due| due.stage == ReadStage::Length) {
+            self.contents = KeyContents::Unknown;
+        }
+        self.stream.forget_values();
+    }
+
+    /// Ends the read that is due, because it has failed.
+    pub(super) fn fail(&mut self, failure: ReadFailure) {
+        self.failure = Some(failure);
+        self.skip_read();
+    }
+
+    /// What is known of the key now. `permissions` are those of its owner.
+    pub(super) fn summarize(&mut self, permissions: Option<&NodePermissions>) -> WatchedKey {
+        let mut contents = self.contents.clone();
+        if let KeyContents::Stream { groups, .. } = &mut contents {
+            groups.clone_from(&self.stream.groups);
+        }
+
+        let mut refusals = self.denials.clone();
+        if let Some(permissions) = permissions {
+            let commands = KeyCommand::ALL.into_iter().filter(|command| self.needs_command(*command));
+            refusals.extend(commands.filter_map(|command| permissions.find_refusal(command)).cloned());
+        }
+
+        let is_unread = matches!(
+            contents,
+            KeyContents::Unknown
+                | KeyContents::Collection { length: None }
+                | KeyContents::Stream { length: None, .. }
+                | KeyContents::Stream { groups: StreamGroups::Unknown, .. }
+        );
+        let is_explained = refusals.iter().any(|refusal| self.is_missing_without(refusal.command));
+        self.failure = (is_unread && !is_explained).then_some(self.failure.unwrap_or(ReadFailure::Late));
+        WatchedKey { name: Arc::clone(&self.name), contents, refusals, failure: self.failure }
+    }
+
+    /// Whether the reads of this key have the command.
+    fn needs_command(&self, command: KeyCommand) -> bool {
+        match command {
+            KeyCommand::Type | KeyCommand::Asking | KeyCommand::NoTouch => true,
+            KeyCommand::StreamGroups | KeyCommand::OldestPending => {
+                self.length_command == Some(KeyCommand::StreamLength)
             }
+            _ => self.length_command == Some(command),
         }
-        groups
     }
 
-    /// Keeps the names of the groups for the next request. Returns whether there is a new one.
-    fn remember_groups(&mut self, groups: &StreamGroups, now: MonotonicTime) -> bool {
-        let exported = match groups {
-            StreamGroups::Listed { exported, .. } => exported,
-            StreamGroups::Unknown => return false,
-            StreamGroups::TooMany => {
-                self.pause_groups(now);
-                return false;
-            }
-        };
-
-        let has_new_group = exported.iter().any(|group| !self.groups.contains(&group.name));
-        self.groups.clear();
-        self.groups.extend(exported.iter().map(|group| Arc::clone(&group.name)));
-        has_new_group
-    }
-
-    /// Records that the replies to a request were too large, perhaps because of the list of its groups.
-    pub fn suspect_groups(&mut self) {
-        self.has_suspected_groups = true;
-    }
-
-    /// Whether its next request may be too large. A request then has no second such key, so that a failure shows the cause.
-    pub fn is_suspected(&self) -> bool {
-        self.has_suspected_groups && self.lists_groups()
-    }
-
-    /// Leaves its groups out for some time.
-    pub fn pause_groups(&mut self, now: MonotonicTime) {
-        self.groups.clear();
-        self.groups_paused_until.get_or_insert(now.plus(GROUPS_PAUSE));
-    }
-
-    /// Remembers a command if this reply refuses it permanently.
-    pub fn add_refusal(&mut self, command: KeyCommand, reply: &Reply) {
-        let Reply::Error { code, text } = reply else { return };
-        let is_denied = code == NOPERM;
-        let is_permanent = is_denied || QueryError::is_unsupported_reply(code, text);
-        if !is_permanent || self.is_refused(command) {
-            return;
-        }
-
-        let user = find_denied_user(&format!("{code} {text}")).map(str::to_owned);
-        self.refusals.push(KeyRefusal { command, is_denied, user });
-    }
-
-    /// Whether a command is not sent for this key.
-    pub fn is_refused(&self, command: KeyCommand) -> bool {
-        self.refusals.iter().any(|refusal| refusal.command == command)
-    }
-
-    /// The commands that the node has refused for this key.
-    pub fn list_refused_commands(&self) -> Vec<KeyCommand> {
-        self.refusals.iter().map(|refusal| refusal.command).collect()
-    }
-
-    /// Sends the refused commands again with the next request.
-    pub fn retry_refused_commands(&mut self) {
-        self.refusals.clear();
+    /// Whether a refusal of the command leaves the length or the groups unknown.
+    fn is_missing_without(&self, command: KeyCommand) -> bool {
+        matches!(command, KeyCommand::Type | KeyCommand::StreamGroups) || self.length_command == Some(command)
     }
 }

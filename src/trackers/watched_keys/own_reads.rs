@@ -17,8 +17,8 @@ use rce_cluster::model::info::Info;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 use rce_cluster::model::reply::Reply;
-use rce_cluster::model::watched_keys::OwnReads;
-use rce_cluster::model::watched_keys::key_commands::KeyCommand;
+use rce_cluster::model::watched_keys::key_commands::KeyCall;
+use rce_cluster::model::watched_keys::{EarlierErrors, OwnReads};
 
 const HITS: &str = "keyspace_hits";
 const MISSES: &str = "keyspace_misses";
@@ -43,6 +43,7 @@ struct NodeReads {
     calls: OwnReads,
     /// By the field of INFO.
     shares: BTreeMap<String, OwnShare>,
+    earlier_errors: Option<EarlierErrors>,
 }
 
 /// The exporter's part of one counter of a server.
@@ -76,10 +77,10 @@ impl OwnReadCounter {
         self.nodes.is_empty()
     }
 
-    /// Counts the replies of a node for one key. They begin with that to `TYPE`.
-    pub fn add_reads(&mut self, node: NodeId, replies: &[(KeyCommand, Reply)]) {
+    /// Counts the replies of a node for one key. They begin with that to `TYPE` or `XINFO GROUPS`.
+    pub(super) fn add_reads(&mut self, node: NodeId, replies: &[(KeyCall, Reply)]) {
         let Some(node) = self.nodes.get_mut(&node) else { return };
-        let is_missing = replies.first().is_some_and(|(_, reply)| reply.text() == Some(NO_TYPE));
+        let is_missing = replies.first().is_some_and(|(_, reply)| shows_missing_key(reply));
         let lookups = if is_missing { MISSES } else { HITS };
 
         for (_, reply) in replies {
@@ -102,7 +103,7 @@ impl OwnReadCounter {
     }
 
     /// Counts the reply of a node to a command that reads no key.
-    pub fn add_other_reply(&mut self, node: NodeId, reply: &Reply) {
+    pub(super) fn add_other_reply(&mut self, node: NodeId, reply: &Reply) {
         if let Some(node) = self.nodes.get_mut(&node) {
             node.add_error(reply);
         }
@@ -125,10 +126,18 @@ impl OwnReadCounter {
     }
 }
 
+/// Whether a reply to `TYPE` or `XINFO GROUPS` shows that the key does not exist.
+fn shows_missing_key(reply: &Reply) -> bool {
+    match reply {
+        Reply::Error { code, .. } => code == "ERR",
+        _ => reply.text() == Some(NO_TYPE),
+    }
+}
+
 impl NodeReads {
     /// Starts to count at a reply of a node.
     ///
-    /// Hits and misses begin at 0, unless the exporter has `exported` them already. They contain the reads of earlier runs of the
+    /// Hits, misses and the metrics of errors begin at 0, unless the exporter has `exported` them already. They contain the reads of earlier runs of the
     /// exporter, so after each restart Prometheus would otherwise see all those reads at once.
     fn new(snapshot: &NodeSnapshot, has_exported: bool) -> Self {
         let mut shares = BTreeMap::new();
@@ -137,7 +146,12 @@ impl NodeReads {
             let removed = if has_exported { 0 } else { last };
             shares.insert(field.to_owned(), OwnShare { last, removed, added: 0 });
         }
-        Self { process: Process::from_snapshot(snapshot), shares, ..Self::default() }
+
+        let earlier_errors = (!has_exported).then(|| EarlierErrors {
+            total: snapshot.unsigned(ALL_ERRORS).unwrap_or(0),
+            by_code: snapshot.error_counts.clone(),
+        });
+        Self { process: Process::from_snapshot(snapshot), shares, earlier_errors, ..Self::default() }
     }
 
     fn add_error(&mut self, reply: &Reply) {
@@ -162,6 +176,7 @@ impl NodeReads {
         let earlier = std::mem::replace(&mut self.totals, Totals::from_snapshot(snapshot));
         if !is_same_process || self.totals.were_reset_since(earlier) {
             self.shares.clear();
+            self.earlier_errors = None;
         }
 
         let mut values = Vec::with_capacity(self.shares.len());
@@ -177,6 +192,7 @@ impl NodeReads {
         }
 
         snapshot.own_reads = Some(self.calls);
+        snapshot.earlier_errors.clone_from(&self.earlier_errors);
         if !values.is_empty() {
             let info = info.with_values(&values);
             snapshot.error_counts = ErrorCounts::from_info(&info);

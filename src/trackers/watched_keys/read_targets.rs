@@ -7,11 +7,11 @@ use rce_cluster::model::reply::Reply;
 
 /// The node that gets the commands for a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReadTarget {
-    pub node: NodeId,
+pub(super) struct ReadTarget {
+    pub(super) node: NodeId,
     /// Whether the owner has redirected to this node with `ASK`. Only then does each read follow an `ASKING`: a node that imports the
     /// slot would otherwise report a key as missing that has not moved yet.
-    pub needs_asking: bool,
+    pub(super) needs_asking: bool,
 }
 
 /// The owner of a slot; `None` if that serves no keys.

@@ -99,7 +99,7 @@ fn build_watched_stream() -> WatchedKey {
     };
     let groups = StreamGroups::Listed { count: 1, exported: vec![group] };
     let contents = KeyContents::Stream { length: Some(5), groups };
-    WatchedKey { name: "orders".into(), contents, refusals: Vec::new() }
+    WatchedKey { name: "orders".into(), contents, refusals: Vec::new(), failure: None }
 }
 
 /// Lets the probe of one replica fail.

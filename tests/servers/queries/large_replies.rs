@@ -43,3 +43,18 @@ async fn keeps_a_short_info_of_a_server_with_many_error_codes() {
     let text = replies.reply_to(CommandId::Info).unwrap().reply.text().unwrap();
     assert_eq!(text, short + "errorstat_other:count=200000\r\n");
 }
+
+#[tokio::test]
+async fn optional_reply_that_is_too_large_is_left_out_and_the_node_stays_up() {
+    let node = FakeNode::healthy().spawn().await;
+    node.set_reply("ACL USERS", Reply::Array(vec![Reply::Bulk(vec![b'u'; 1 << 20]); 17]));
+    let mut client = TestClient::with_timeout(cluster(), node.target(), Duration::from_secs(20));
+
+    for _ in 0..2 {
+        let replies = client.query().await;
+        assert_eq!(replies.error, None);
+        assert!(replies.reply_to(CommandId::Info).is_some());
+    }
+
+    assert_eq!(node.commands().iter().filter(|command| command.starts_with("ACL USERS")).count(), 1);
+}

@@ -1,6 +1,8 @@
 //! The table of commands that the exporter sends only for watched keys. None of them returns a value or an entry, and none takes
 //! longer for a key with more entries.
 
+use std::sync::Arc;
+
 /// A command for watched keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyCommand {
@@ -107,26 +109,42 @@ impl KeyCommand {
 }
 
 /// One call of such a command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct KeyCall<'a> {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyCall {
     pub command: KeyCommand,
-    /// The name of the key; ignored if the command reads none.
-    pub key: &'a str,
-    /// The consumer group whose oldest pending entry is read.
-    pub group: Option<&'a str>,
+    pub arguments: KeyArguments,
 }
 
-impl<'a> KeyCall<'a> {
+/// What follows the words of a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyArguments {
+    None,
+    Key(Arc<str>),
+    /// The oldest pending entry of a consumer group.
+    OldestPending {
+        key: Arc<str>,
+        group: Arc<str>,
+    },
+}
+
+impl KeyCall {
     /// A call of a command that has no key.
     pub fn without_key(command: KeyCommand) -> Self {
-        Self { command, key: "", group: None }
+        Self { command, arguments: KeyArguments::None }
     }
 
-    /// The command with its arguments.
-    pub fn list_words(self) -> impl Iterator<Item = &'a str> {
-        let command = self.command.definition().words.iter().copied();
-        let key = self.command.reads_key().then_some(self.key);
-        let first_pending = self.group.map(|group| [group, "-", "+", "1"]);
-        command.chain(key).chain(first_pending.into_iter().flatten())
+    /// A call whose only argument is a key.
+    pub fn with_key(command: KeyCommand, key: &Arc<str>) -> Self {
+        Self { command, arguments: KeyArguments::Key(Arc::clone(key)) }
+    }
+
+    /// Passes the command with its arguments to `write`.
+    pub fn write_words(&self, mut write: impl FnMut(&[&str])) {
+        write(self.command.definition().words);
+        match &self.arguments {
+            KeyArguments::None => {}
+            KeyArguments::Key(key) => write(&[key]),
+            KeyArguments::OldestPending { key, group } => write(&[key, group, "-", "+", "1"]),
+        }
     }
 }

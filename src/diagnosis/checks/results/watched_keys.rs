@@ -8,7 +8,7 @@ use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_cluster::model::watched_keys::permissions::AclSupport;
 use rce_cluster::model::watched_keys::{
-    KeyContents, KeyRefusal, MAX_GROUPS, MAX_NAME_BYTES, StreamGroups, WatchedKey,
+    KeyContents, KeyRefusal, MAX_CLUSTER_GROUPS, MAX_GROUPS, MAX_NAME_BYTES, StreamGroups, WatchedKey,
 };
 
 /// Keys that a note names, at most.
@@ -16,14 +16,20 @@ const MAX_NAMED_KEYS: usize = 10;
 
 pub(super) fn note_watched_keys(context: &Context<'_>) -> Vec<Note> {
     let keys = &context.view.watched_keys;
-    let notes =
-        [note_denials(context), note_missing_commands(keys), note_other_types(keys), note_groups(keys)];
+    let notes = [
+        note_denials(context),
+        note_missing_commands(keys),
+        note_failed_reads(keys),
+        note_other_types(keys),
+        note_groups(keys),
+        note_cluster_limit(keys),
+    ];
     notes.into_iter().flatten().collect()
 }
 
 /// The exporter's user lacks a permission for a command or a key.
 fn note_denials(context: &Context<'_>) -> Option<Note> {
-    let refused = Refused::find(&context.view.watched_keys, |refusal| refusal.is_denied)?;
+    let refused = Refused::find(&context.view.watched_keys, KeyRefusal::is_denied)?;
     let user = refused.refusals.iter().find_map(|refusal| refusal.user.as_deref());
     let described =
         user.map_or_else(|| "The exporter's user (USER below)".to_owned(), |it| format!("User {it}"));
@@ -63,7 +69,7 @@ fn write_grant(context: &Context<'_>, user: &str, keys: &[&WatchedKey]) -> Optio
 
 /// The servers lack a command. Those without `ASKING` or `CLIENT NO-TOUCH` have no remedy, and still give all metrics.
 fn note_missing_commands(keys: &[WatchedKey]) -> Option<Note> {
-    let refused = Refused::find(keys, |refusal| !refusal.is_denied && refusal.command.reads_key())?;
+    let refused = Refused::find(keys, |refusal| !refusal.is_denied() && refusal.command.reads_key())?;
     let summary = format!(
         "The servers lack a command for {}. Enable the command if it was renamed, or remove the keys from watched_keys.",
         format_count(refused.keys.len(), "watched key")
@@ -73,6 +79,19 @@ fn note_missing_commands(keys: &[WatchedKey]) -> Option<Note> {
         content: refused.describe(summary),
         shell_commands: Vec::new(),
     })
+}
+
+fn note_failed_reads(keys: &[WatchedKey]) -> Option<Note> {
+    let mut described = Vec::new();
+    for key in keys {
+        let Some(failure) = key.failure else { continue };
+        let part = if key.length().is_some() { "its groups: " } else { "" };
+        described.push(format!("{} ({part}{failure})", format_name(key)));
+    }
+
+    let count = format_count_with(described.len(), "watched key was", "watched keys were");
+    let summary = format!("{count} not read completely. Their metrics are absent until a read succeeds.");
+    build_note("watched_keys_not_read", summary, &described)
 }
 
 fn note_other_types(keys: &[WatchedKey]) -> Option<Note> {
@@ -109,6 +128,22 @@ fn note_groups(keys: &[WatchedKey]) -> Option<Note> {
          most {MAX_NAME_BYTES} bytes in UTF-8. Remove unused groups with XGROUP DESTROY."
     );
     build_note("stream_groups_left_out", summary, &described)
+}
+
+fn note_cluster_limit(keys: &[WatchedKey]) -> Option<Note> {
+    let mut described = Vec::new();
+    for key in keys {
+        if let Some(StreamGroups::OverClusterLimit { count }) = key.groups() {
+            described.push(format!("{} ({})", format_name(key), format_count(*count, "group")));
+        }
+    }
+
+    let summary = format!(
+        "The watched streams have more than {MAX_CLUSTER_GROUPS} consumer groups together. The groups of the {} with the most groups \
+         have no metrics. Remove unused groups with XGROUP DESTROY, or watch fewer streams.",
+        format_count(described.len(), "stream")
+    );
+    build_note("stream_groups_over_limit", summary, &described)
 }
 
 /// A note about the `described` keys; `None` if there are none.

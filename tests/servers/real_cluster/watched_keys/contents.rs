@@ -164,3 +164,25 @@ fn no_key_is_read_by_default_or_for_a_capture() {
     let commands = cluster.cli(node, &["INFO", "commandstats"]);
     assert!(["type", "asking", "llen"].iter().all(|name| !commands.contains(&format!("cmdstat_{name}:"))));
 }
+
+#[test]
+fn list_of_groups_that_the_server_cuts_off_costs_no_other_metric() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(1, 0).conf("client-output-buffer-limit normal 200kb 0 0").boot();
+    let node = cluster.primary(0);
+    let create = "for i = 1, 900 do redis.call('XGROUP', 'CREATE', KEYS[1], i .. string.rep('g', 250), 0, 'MKSTREAM') end";
+    write(&cluster, &["EVAL", create, "1", "leaking"]);
+    fill_stream(&cluster, node, "orders");
+
+    let exporter = start_exporter(&cluster, &["leaking", "orders"]);
+    let samples = exporter.until("the other stream has its groups", |samples| {
+        assert_eq!(samples.value("rediscluster_node_up", &[]), 1.0);
+        samples.find(PENDING, &[("key", "orders")]) == Some(10.0)
+    });
+
+    assert_eq!(samples.all(LENGTH, &[]).count(), 2);
+    let page = exporter.get("/api/v1/clusters", "application/json").unwrap().body;
+    assert!(page.contains("watched_keys_not_read") && page.contains("leaking"), "{page}");
+}

@@ -5,6 +5,7 @@ use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, await_that, server};
 use crate::common::samples::Samples;
 use crate::common::streams::fill_stream;
+use crate::real_cluster::denied_settings::{create_user, seed};
 
 const REQUESTS: &str = "rediscluster_node_requests_total";
 const HITS: &str = "rediscluster_node_keyspace_hits_total";
@@ -39,11 +40,11 @@ fn only_the_commands_of_an_application_count_also_if_they_are_the_same() {
     cluster.cli(node, &["-r", "3", "TYPE", "missing"]);
     assert_eq!(count(&await_polls(&exporter, 3)), [10.0, 7.0, 3.0]);
 
-    // The exporter's next reads of the stream get errors.
+    // The exporter's next read of the length gets an error.
     let errors = exporter.scrape().value("rediscluster_node_error_replies_total", &[]);
-    cluster.cli(node, &["DEL", "orders"]);
+    cluster.cli(node, &["SET", "orders", "text"]);
     let samples = await_polls(&exporter, 3);
-    assert!(cluster.cli(node, &["INFO", "errorstats"]).contains("errorstat_NOGROUP"));
+    assert!(cluster.cli(node, &["INFO", "errorstats"]).contains("errorstat_WRONGTYPE"));
     assert_eq!(count(&samples), [11.0, 7.0, 3.0]);
     assert_eq!(samples.value("rediscluster_node_error_replies_total", &[]), errors);
     assert_eq!(samples.value("rediscluster_node_requests_failed_total", &[]), 0.0);
@@ -89,4 +90,47 @@ fn reads_do_not_make_a_key_look_used() {
     let exporter = start_exporter(&cluster, &["orders"]);
     await_polls(&exporter, 3);
     assert!(read_frequency() <= before);
+}
+
+#[test]
+fn errors_of_an_earlier_run_are_in_no_counter() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(1, 0).boot();
+    let node = cluster.primary(0);
+    let fail = || cluster.cli(node, &["XPENDING", "orders", "gone", "-", "+", "1"]);
+    let count = |samples: &Samples| samples.value("rediscluster_node_errors_total", &[("error", "NOGROUP")]);
+    fail();
+
+    let exporter = start_exact_exporter(node, &["orders"]);
+    assert_eq!(count(&await_polls(&exporter, 2)), 0.0);
+
+    fail();
+    assert_eq!(count(&await_polls(&exporter, 2)), 1.0);
+}
+
+#[test]
+fn denied_reads_of_a_second_exporter_are_no_failed_requests() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(1, 0).boot();
+    let node = cluster.primary(0);
+    create_user(&cluster, true);
+    cluster.all(&["ACL", "SETUSER", "monitor", "+type"]);
+    let names = Vec::from_iter((0..200).map(|number| format!("queue:{number}")));
+    let keys = Vec::from_iter(names.iter().map(String::as_str));
+    let witnesses = [start_exact_exporter(node, &["orders"]), start_exact_exporter(node, &[])];
+    for witness in &witnesses {
+        await_polls(witness, 2);
+    }
+
+    let denied = start_exact_exporter(&seed(&cluster), &keys);
+    await_polls(&denied, 3);
+
+    assert!(cluster.cli(node, &["INFO", "errorstats"]).contains("errorstat_NOPERM"));
+    for exporter in witnesses.iter().chain([&denied]) {
+        assert_eq!(await_polls(exporter, 2).value("rediscluster_node_requests_failed_total", &[]), 0.0);
+    }
 }

@@ -1,0 +1,4 @@
+//! The reads of watched keys, with simulated keys on a simulated cluster.
+
+mod reads;
+mod simulated_keys;
