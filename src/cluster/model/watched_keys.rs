@@ -6,7 +6,6 @@ pub mod permissions;
 use std::fmt;
 use std::sync::Arc;
 
-use super::node_snapshot::error_counts::ErrorCounts;
 use key_commands::KeyCommand;
 
 /// Watched keys of one cluster, at most.
@@ -159,12 +158,4 @@ pub struct OwnReads {
     pub failed: u64,
     /// Those that the node refused or redirected before they ran.
     pub rejected: u64,
-}
-
-/// The error replies that a node had counted when the exporter first saw it. They contain those to earlier runs of the exporter, so the
-/// metrics leave them out. Prometheus would otherwise see all these errors at once after each restart.
-#[derive(Clone, Debug)]
-pub struct EarlierErrors {
-    pub total: u64,
-    pub by_code: ErrorCounts,
 }

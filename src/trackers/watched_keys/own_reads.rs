@@ -15,10 +15,10 @@ use rce_cluster::model::error_codes::is_server_error_code;
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
-use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
+use rce_cluster::model::node_snapshot::error_counts::{EarlierErrors, ErrorCounts};
 use rce_cluster::model::reply::Reply;
+use rce_cluster::model::watched_keys::OwnReads;
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
-use rce_cluster::model::watched_keys::{EarlierErrors, OwnReads};
 
 const HITS: &str = "keyspace_hits";
 const MISSES: &str = "keyspace_misses";

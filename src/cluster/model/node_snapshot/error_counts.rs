@@ -53,3 +53,11 @@ impl ErrorCounts {
         self.by_code.iter().map(|(code, count)| (&**code, *count))
     }
 }
+
+/// The error replies that a node had counted when the exporter first saw it. They contain those to earlier runs of the exporter, so the
+/// metrics leave them out. Prometheus would otherwise see all these errors at once after each restart.
+#[derive(Clone, Debug)]
+pub struct EarlierErrors {
+    pub total: u64,
+    pub by_code: ErrorCounts,
+}
