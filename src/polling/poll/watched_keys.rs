@@ -152,7 +152,7 @@ impl KeyReader {
             Ok(replies) => {
                 self.plan.add_replies(node, replies, view, estimate_server_time(view, node), own_reads)
             }
-            Err(error) => self.plan.add_failure(node, &error, view.polled_at),
+            Err(error) => self.plan.add_failure(node, &error, view.polled_at, own_reads),
         }
     }
 }

@@ -23,6 +23,10 @@ use rce_cluster::model::watched_keys::key_commands::KeyCall;
 const HITS: &str = "keyspace_hits";
 const MISSES: &str = "keyspace_misses";
 const ALL_ERRORS: &str = "total_error_replies";
+const CUT_OFF_CLIENTS: &str = "client_output_buffer_limit_disconnections";
+
+/// How often a request is sent if the server closes its connection: on the open connection, and on a new one.
+const ATTEMPTS: usize = 2;
 
 /// What stands before the number in a line `errorstat_CODE`.
 const COUNT_PREFIX: &str = "count=";
@@ -99,6 +103,16 @@ impl OwnReadCounter {
                     node.add_to(lookups);
                 }
             }
+        }
+    }
+
+    /// Counts a request for the groups of so many `streams` whose connection was closed, probably for the length of its replies. The
+    /// server counts that like a client that it has cut off.
+    pub(super) fn add_closed_request(&mut self, node: NodeId, streams: usize) {
+        let Some(node) = self.nodes.get_mut(&node) else { return };
+        for _ in 0..ATTEMPTS {
+            node.add_to(CUT_OFF_CLIENTS);
+            node.calls.succeeded += streams as u64;
         }
     }
 

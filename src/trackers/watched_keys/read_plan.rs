@@ -213,8 +213,18 @@ impl ReadPlan {
     }
 
     /// Records that the request to a node has failed.
-    pub fn add_failure(&mut self, node: NodeId, error: &QueryError, now: MonotonicTime) {
+    pub fn add_failure(
+        &mut self,
+        node: NodeId,
+        error: &QueryError,
+        now: MonotonicTime,
+        own_reads: &mut OwnReadCounter,
+    ) {
         let Some(request) = self.running.remove(&node) else { return };
+        if request.stage == ReadStage::Groups && matches!(error, QueryError::Connect(_)) {
+            own_reads.add_closed_request(node, request.parts.len());
+        }
+
         let has_too_many_groups =
             request.stage == ReadStage::Groups && matches!(error, QueryError::TooLarge { .. });
         if !has_too_many_groups {

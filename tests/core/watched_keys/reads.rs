@@ -3,6 +3,7 @@
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_cluster::model::watched_keys::{ReadFailure, StreamGroups, WatchedKey};
+use rce_trackers::watched_keys::OwnReadCounter;
 
 use super::simulated_keys::{Key, LENGTH, SimulatedKeys, lists_groups_of};
 
@@ -120,7 +121,7 @@ fn poll_does_not_wait_for_a_node_whose_reads_have_failed() {
         let node = cluster.plan.list_idle_nodes()[0];
         cluster.plan.take_request(cluster.view.member(node).unwrap()).unwrap();
         let is_expected = cluster.plan.expects_replies();
-        cluster.plan.add_failure(node, &TIMEOUT, cluster.view.polled_at);
+        cluster.plan.add_failure(node, &TIMEOUT, cluster.view.polled_at, &mut OwnReadCounter::default());
         is_expected
     };
 

@@ -73,7 +73,7 @@ impl SimulatedKeys {
             self.requests.push(calls.clone());
 
             if let Some(error) = (self.fault)(&calls) {
-                self.plan.add_failure(node, &error, self.view.polled_at);
+                self.plan.add_failure(node, &error, self.view.polled_at, &mut OwnReadCounter::default());
                 continue;
             }
             let replies = calls.into_iter().map(|call| (call.clone(), self.reply_to(&call))).collect();

@@ -90,7 +90,7 @@ fn note_failed_reads(keys: &[WatchedKey]) -> Option<Note> {
     }
 
     let count = format_count_with(described.len(), "watched key was", "watched keys were");
-    let summary = format!("{count} not read completely. Their metrics are absent until a read succeeds.");
+    let summary = format!("{count} not read completely. The missing metrics return when a read succeeds.");
     build_note("watched_keys_not_read", summary, &described)
 }
 

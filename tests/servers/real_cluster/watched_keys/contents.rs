@@ -183,6 +183,9 @@ fn list_of_groups_that_the_server_cuts_off_costs_no_other_metric() {
     });
 
     assert_eq!(samples.all(LENGTH, &[]).count(), 2);
+    exporter.fresh();
     let page = exporter.get("/api/v1/clusters", "application/json").unwrap().body;
     assert!(page.contains("watched_keys_not_read") && page.contains("leaking"), "{page}");
+    let report: serde_json::Value = serde_json::from_str(&page).unwrap();
+    assert!(!report["clusters"][0]["findings"].to_string().contains("clients_rejected"), "{page}");
 }
