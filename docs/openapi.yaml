@@ -256,11 +256,11 @@ components:
       type: object
       required: [note, subject, summary, evidence, commands]
       properties:
-        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected, requests_stopped, writes_may_be_paused, replica_age_unlimited, publish_loads_bus, pings_load_bus, exporter_clock_differs, own_address_differs], description: Kind of note; later versions may have more. }
+        note: { enum: [announced_addresses_differ, clients_redirected, exporter_clock_differs, exporter_outside, hostnames_unresolved, optional_rights_missing, own_address_differs, pings_load_bus, publish_loads_bus, replica_age_unlimited, requests_stopped, seeds_failing, stream_groups_left_out, stream_groups_over_limit, watched_keys_denied, watched_keys_not_read, watched_keys_of_other_type, watched_keys_unsupported, writes_may_be_paused], description: Kind of note; later versions may have more. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: "For missing permissions: effects (by refused command) and acl (the command that adds them). For failing seeds: advice (by seed)." }
-        commands: { type: array, items: { type: string }, description: "Commands that solve it, one for each node." }
+        commands: { type: array, items: { type: string }, description: "Commands that solve it, in their order." }
     StopAnswer:
       type: object
       required: [version, cluster, ok_to_stop, nodes, polled_at, reasons, unknown, handovers, risks]

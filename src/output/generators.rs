@@ -24,6 +24,7 @@ pub use operator_config::operator_config;
 pub use receivers::{EMAIL, OPSGENIE, ReceiverChoice, Receivers};
 
 use rce_cluster::commands::{COMMANDS, CommandId};
+use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::watched_keys::permissions::ACL_SUPPORT;
 
 /// Formats a duration like Prometheus: `30s`, `1m30s`, `6h`.
@@ -73,12 +74,17 @@ fn format_acl_line(rules: &[&str]) -> String {
     )
 }
 
+/// Makes the `ACL SETUSER` commands of a text name this user.
+pub fn insert_acl_user(text: &str, user: &str) -> String {
+    text.replace("ACL SETUSER monitor ", &format!("ACL SETUSER {} ", quote_for_shell(user)))
+}
+
 /// The ACL SETUSER commands that add the permissions for these watched keys, each with the server versions that it is for.
-pub fn list_key_acl_lines(keys: &[Arc<str>]) -> [(&'static str, String); ACL_SUPPORT.len()] {
+pub fn list_key_acl_lines(user: &str, keys: &[Arc<str>]) -> [(&'static str, String); ACL_SUPPORT.len()] {
     ACL_SUPPORT.map(|(servers, support)| {
         let mut rules = support.list_command_rules();
         rules.extend(keys.iter().map(|key| support.format_key_rule(key)));
-        (servers, format!("ACL SETUSER monitor {}", rules.join(" ")))
+        (servers, format!("ACL SETUSER {} {}", quote_for_shell(user), rules.join(" ")))
     })
 }
 

@@ -11,6 +11,7 @@ mod annotated;
 pub(crate) mod credentials;
 mod errors;
 mod file;
+mod key_names;
 mod merge_defaults;
 mod misplaced_keys;
 mod origins;

@@ -111,6 +111,8 @@ pub struct Poller {
     problem_log: ProblemLog,
     slot_move_log: SlotMoveLog,
     tls_options: TlsOptions,
+    /// The ACL user of the configuration, as of the last slow poll.
+    user_name: Option<Arc<str>>,
 }
 
 impl Poller {
@@ -154,6 +156,7 @@ impl Poller {
             problem_log: ProblemLog::default(),
             slot_move_log: SlotMoveLog::default(),
             tls_options: local_commands::list_remote_options(cluster),
+            user_name: None,
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
     }
@@ -359,6 +362,7 @@ impl Poller {
         let slow = self.schedule.start_poll(poll.polled_at);
         if slow {
             self.new_addresses.start_slow_poll();
+            self.user_name = self.nodes.connector.cluster.credentials.read_user_name().map(Arc::from);
         }
         self.key_counter.collect_results(&mut self.schedule);
 
@@ -382,6 +386,7 @@ impl Poller {
 
         view.facts.uses_tls = self.nodes.connector.uses_tls();
         view.tls_options.clone_from(&self.tls_options);
+        view.exporter_user.clone_from(&self.user_name);
         self.seeds.record_members(&view);
         self.host_name_reader.await_names(&view, &mut self.history).await;
         let others = &self.context.other_clusters;

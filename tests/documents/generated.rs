@@ -16,6 +16,7 @@ use std::path::Path;
 use crate::common::golden::golden;
 use crate::common::tools::run;
 use rce_diagnosis::advice::host_actions::ACTION_KINDS;
+use rce_diagnosis::checks::NOTE_CODES;
 use redis_cluster_exporter::cli::Cli;
 
 #[test]
@@ -47,6 +48,17 @@ fn table_of_actions_is_up_to_date() {
         "src/diagnosis/advice/procedures.steps.md",
         &blocks::replace_block(page, "## Actions on a host", &table),
     );
+}
+
+#[test]
+fn notes_of_the_schema_are_up_to_date() {
+    const PATH: &str = "docs/openapi.yaml";
+    const START: &str = "note: { enum: [";
+    let schema = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(PATH)).unwrap();
+    let (before, rest) = schema.split_once(START).unwrap();
+    let (_, after) = rest.split_once(']').unwrap();
+
+    golden(PATH, &format!("{before}{START}{}]{after}", NOTE_CODES.join(", ")));
 }
 
 #[test]

@@ -110,6 +110,9 @@ pub struct ClusterView {
     /// How people run printed commands.
     #[doc(hidden)]
     pub operator: Arc<Operator>,
+    /// The ACL user with which the exporter logs in; `None` for replies from a file.
+    #[doc(hidden)]
+    pub exporter_user: Option<Arc<str>>,
     /// Whether the replies are from pasted text. A member without a snapshot has not failed to reply then.
     #[doc(hidden)]
     pub is_pasted: bool,

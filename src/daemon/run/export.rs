@@ -10,7 +10,7 @@ use anyhow::Context;
 use itertools::Itertools;
 use serde_json::json;
 
-use super::reference::render_key_permissions;
+use super::reference::{insert_configured_user, render_key_permissions};
 use crate::cli::{Export, Scrape};
 use directory::{ExportRecord, ExportedFile};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
@@ -59,7 +59,11 @@ pub fn export(
 
     let mut texts = vec![
         ("config.example.yaml", config::EXAMPLE.to_owned()),
-        ("acl.txt", render_acl() + &render_key_permissions(&config.clusters)),
+        (
+            "acl.txt",
+            insert_configured_user(&render_acl(), &config.clusters)
+                + &render_key_permissions(&config.clusters),
+        ),
         (TEMPLATES_FILE, notification_templates()),
     ];
     for &(name, text) in shipped {

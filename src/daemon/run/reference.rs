@@ -3,9 +3,11 @@
 use std::io::{self, IsTerminal};
 use std::sync::Arc;
 
+use itertools::Itertools;
+
 use super::output::print_error;
 use crate::cli::Export;
-use rce_output::generators::{insert_configured_values, list_key_acl_lines};
+use rce_output::generators::{insert_acl_user, insert_configured_values, list_key_acl_lines};
 use rce_output::status::render_plain_text;
 use rce_polling::config::{self, Cluster, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
@@ -38,11 +40,24 @@ pub fn describe_access(reference: &str, sources: &Sources) -> String {
         None
     });
 
-    let lines = config.map(|config| render_key_permissions(&config.clusters)).unwrap_or_default();
+    let Some(config) = config else { return reference.to_owned() };
+
+    let reference = insert_configured_user(reference, &config.clusters);
+    let lines = render_key_permissions(&config.clusters);
     if lines.is_empty() {
-        return reference.to_owned();
+        return reference;
     }
     format!("{reference}\n## Permissions for your watched keys\n\n```{lines}```\n")
+}
+
+/// Makes the commands that create the exporter's user name the configured one, if all clusters have the same. They never name
+/// `default`, because they take all other permissions away, and applications may use that user.
+pub(super) fn insert_configured_user(text: &str, clusters: &[Arc<Cluster>]) -> String {
+    let users = clusters.iter().map(|cluster| cluster.credentials.read_user_name());
+    match users.dedup().exactly_one() {
+        Ok(Some(user)) if user != "default" => insert_acl_user(text, &user),
+        _ => text.to_owned(),
+    }
 }
 
 /// The commands that allow the watched keys of each cluster, with comments; empty if no key is watched.
@@ -54,11 +69,23 @@ pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
             continue;
         }
 
+        let name = &cluster.name;
+        let Some(user) = cluster.credentials.read_user_name() else {
+            text += &format!(
+                "\n# The watched keys of cluster {name} are left out, because its username_file cannot be read.\n"
+            );
+            continue;
+        };
+
         text += &format!(
-            "\n# The watched keys of cluster {}. After you have created the user, run one of these lines on every node.\n",
-            cluster.name
+            "\n# The watched keys of cluster {name}, for the user with which its configuration logs in. Run one of these lines on every node.\n\
+             # If the user may read all keys already (~*), it needs only the commands:\n"
         );
-        for (servers, line) in list_key_acl_lines(keys) {
+        for (servers, line) in list_key_acl_lines(&user, &[]) {
+            text += &format!("# {servers}\n{line}\n");
+        }
+        text += "# Any other user also needs the keys:\n";
+        for (servers, line) in list_key_acl_lines(&user, keys) {
             text += &format!("# {servers}\n{line}\n");
         }
     }

@@ -4,6 +4,7 @@
 
 use super::placeholders::{self, KnownValues, SOCKET};
 use super::step::{ShellCommand, is_caution};
+use crate::checks::guard_user_placeholder;
 use crate::operations::arguments::Repair;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -92,7 +93,7 @@ impl CommandWriter<'_> {
                 _ => (self.fill_in(call, index), None),
             };
 
-            let line = join([self.fill_in(limit, index), call]);
+            let line = join([self.fill_in(limit, index), guard_user_placeholder(&call)]);
             let comment = match sends.as_deref() {
                 Some(REWRITE) if index == 0 => {
                     [REWRITE_CAUTION, &comment].join("; ").trim_end_matches("; ").to_owned()

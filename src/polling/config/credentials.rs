@@ -1,5 +1,5 @@
-//! User names and passwords. They are never printed. Those in files are read at every use, so that a rotation needs no
-//! restart.
+//! User names and passwords. A password is never printed, and a user name only in commands for that user. Those in files are
+//! read at every use, so that a rotation needs no restart.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -11,6 +11,9 @@ use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
 
 /// Maximum size of a file with a user name or password.
 const MAX_SECRET_BYTES: u64 = MIB;
+
+/// The user of a connection that names none.
+const DEFAULT_USER: &str = "default";
 
 /// Where a secret comes from.
 #[derive(Clone)]
@@ -149,4 +152,17 @@ pub struct Credentials {
     pub password: Option<Secret>,
     /// Prints its password, if that is not given.
     pub password_command: Option<PasswordProgram>,
+}
+
+impl Credentials {
+    /// The ACL user for printed commands; `None` if its file cannot be read.
+    #[doc(hidden)]
+    pub fn read_user_name(&self) -> Option<String> {
+        let Some(name) = &self.username else { return Some(DEFAULT_USER.to_owned()) };
+        // A pipe can be read only once, and the login needs it.
+        if matches!(name, Secret::File(path) if !path.is_file()) {
+            return None;
+        }
+        Some(trim_line(name.read().ok()?.expose_secret()).to_owned())
+    }
 }

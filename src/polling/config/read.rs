@@ -9,6 +9,7 @@ use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error, MapAccess, Visitor};
 
 use super::errors::{MAX_SHOWN, Report, join, suggest};
+use super::key_names::{KEY_LISTS, NEEDS_QUOTES};
 use super::paths::{NO_PATH, can_be_path, find_source_of_credential};
 use super::ratios::normalize_ratio;
 use super::value_reader::{Mismatch, ReadError, ValueReader};
@@ -60,11 +61,18 @@ impl Directories<'_> {
             ValueKind::String(text) if path == "storage.path" && is_from_file && !text.is_empty() => {
                 *text = self.state.as_deref().unwrap_or(self.file).join(&text).display().to_string();
             }
+            ValueKind::Table(_) if KEY_LISTS.contains(&key) => {
+                report.unreadable(path.to_owned(), NEEDS_QUOTES);
+                value.kind = ValueKind::Nil;
+            }
             ValueKind::Array(items) => {
                 for (n, item) in items.iter_mut().enumerate() {
                     let path = format!("{path}[{n}]");
                     if item.kind == ValueKind::Nil {
                         report.unreadable(path.clone(), "found nothing, wanted a value");
+                    } else if KEY_LISTS.contains(&key) && matches!(item.kind, ValueKind::Table(_)) {
+                        report.unreadable(path.clone(), NEEDS_QUOTES);
+                        item.kind = ValueKind::Nil;
                     }
                     self.normalize(&path, "", item, report);
                 }

@@ -8,6 +8,7 @@ use serde_saphyr::options::NonFiniteFloatPolicy;
 use serde_saphyr::{Error, ExternalMessageSource, MessageFormatter, UserMessageFormatter};
 
 use super::errors::position;
+use super::key_names::{NEEDS_QUOTES, find_unquoted_brace};
 
 /// Maximum number of keys and values, with those that aliases repeat.
 const MAX_VALUES: usize = 500_000;
@@ -37,6 +38,11 @@ pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
     };
 
     let value: Value = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
+        if let Some(brace) = find_unquoted_brace(text) {
+            let (line, column) = position(text, brace);
+            return YamlError { line, column, message: NEEDS_QUOTES.to_owned() };
+        }
+
         let (line, column) = error.location().map_or((1, 1), |at| (at.line() as usize, at.column() as usize));
         // The parser notices a missing space only in the next line.
         let lines = line.saturating_sub(2)..line;

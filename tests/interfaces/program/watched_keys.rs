@@ -14,9 +14,17 @@ fn write_config(keys: &Value) -> String {
 }
 
 fn load_keys(keys: &Value) -> Result<Config, String> {
+    load_text(&write_config(keys))
+}
+
+fn load_yaml_keys(keys: &str) -> Result<Config, String> {
+    load_text(&format!("clusters:\n  - name: shop\n    seeds: [127.0.0.1:1]\n    watched_keys: {keys}\n"))
+}
+
+fn load_text(text: &str) -> Result<Config, String> {
     let directory = tempdir().unwrap();
     let file = directory.path().join("config.yaml");
-    fs::write(&file, write_config(keys)).unwrap();
+    fs::write(&file, text).unwrap();
     load(&Sources { file: Some(file), ..Sources::default() }).map_err(|errors| errors.to_string())
 }
 
@@ -66,4 +74,58 @@ fn export_writes_the_keys_and_their_permissions() {
 
     let acl = fs::read_to_string(out.join("acl.txt")).unwrap();
     assert!(acl.ends_with("+asking +client|no-touch %R~bull:{mail}:wait %R~a\\*????????\n"), "{acl}");
+}
+
+#[test]
+fn hash_tag_without_quotes_is_an_error_that_asks_for_them() {
+    for keys in [
+        "\n      - a\n      - {tag}key",
+        "\n      - {tag}",
+        "\n      - {tag}:key",
+        "[a, bull:{q}:wait]",
+        "{tag}key",
+    ] {
+        let error = load_yaml_keys(keys).unwrap_err();
+        assert!(error.contains("in quotes"), "{keys}: {error}");
+    }
+
+    assert_eq!(list_keys(&load_yaml_keys("\n      - bull:{q}:wait").unwrap()), ["bull:{q}:wait"]);
+    let other_mistake = load_yaml_keys("['{tag}key']\n   hot_keys: {a: b}").unwrap_err();
+    assert!(other_mistake.contains("indentation"), "{other_mistake}");
+}
+
+#[test]
+fn name_that_looks_like_syntax_is_a_warning() {
+    for (keys, cause) in
+        [("[db0=celery]", "database"), ("\n      -a\n      -b", "dash"), ("'[a, b]'", "bracket")]
+    {
+        let warnings = load_yaml_keys(keys).unwrap().warnings;
+        assert!(warnings[0].contains(cause), "{keys}: {warnings:?}");
+    }
+
+    assert!(load_keys(&json!(["tenant=7", "jobs[1]"])).unwrap().warnings.is_empty());
+}
+
+#[test]
+fn access_names_the_configured_user_and_never_resets_the_default_one() {
+    let print_lines = |login: &str| {
+        let directory = tempdir().unwrap();
+        let config =
+            format!("clusters: [{{name: shop, seeds: ['127.0.0.1:1'], watched_keys: [jobs], {login}}}]");
+        fs::write(directory.path().join("own.yaml"), config).unwrap();
+
+        let mut access = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        access.args(["access", "--config.file", "own.yaml"]).current_dir(&directory);
+        let page = String::from_utf8(access.output().unwrap().stdout).unwrap();
+        Vec::from_iter(page.lines().filter(|line| line.starts_with("ACL SETUSER")).map(str::to_owned))
+    };
+
+    let named = print_lines("username: watcher, password: secret");
+    let unnamed = print_lines("password: secret");
+
+    assert!(named.last().unwrap().ends_with("%R~jobs"));
+    assert!(named.iter().all(|line| line.starts_with("ACL SETUSER watcher ")), "{named:#?}");
+    for line in unnamed {
+        assert_eq!(line.starts_with("ACL SETUSER default "), !line.contains("-@all"), "{line}");
+    }
 }

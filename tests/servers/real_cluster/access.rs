@@ -81,11 +81,9 @@ fn commands_of_the_note_add_the_missing_optional_permissions() {
         return;
     }
     let cluster = Cluster::of(3, 1).boot();
-    // Servers before 7.2 do not name the refused user. The note then has the placeholder USER, so the test uses this
-    // name.
     let required = ["+info", "+cluster|info", "+cluster|nodes"];
-    cluster.all(&[&["ACL", "SETUSER", "USER", "on", ">pw", "-@all"], &required[..]].concat());
-    let seed = seed_url("USER", "pw", cluster.primary(0));
+    cluster.all(&[&["ACL", "SETUSER", "watcher", "on", ">pw", "-@all"], &required[..]].concat());
+    let seed = seed_url("watcher", "pw", cluster.primary(0));
     let before = check_report(&seed);
     assert_eq!((&before["verdict"], &before["findings"]), (&json!("ok"), &json!([])), "{before:#}");
     let notes = before["notes"].as_array().expect("notes");
@@ -100,7 +98,7 @@ fn commands_of_the_note_add_the_missing_optional_permissions() {
     }
     let after = check_report(&seed);
     assert_eq!((&after["verdict"], &after["notes"]), (&json!("ok"), &json!([])), "{after:#}");
-    let granted = cluster.cli(cluster.primary(0), &["ACL", "DRYRUN", "USER", "CLUSTER", "RESET"]);
+    let granted = cluster.cli(cluster.primary(0), &["ACL", "DRYRUN", "watcher", "CLUSTER", "RESET"]);
     assert!(granted != "OK", "the commands granted more than the note lists");
 }
 

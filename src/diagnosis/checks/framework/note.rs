@@ -2,6 +2,29 @@
 
 use rce_cluster::model::finding::Finding;
 
+/// The codes of all notes. The JSON schema lists them.
+pub const NOTE_CODES: &[&str] = &[
+    "announced_addresses_differ",
+    "clients_redirected",
+    "exporter_clock_differs",
+    "exporter_outside",
+    "hostnames_unresolved",
+    "optional_rights_missing",
+    "own_address_differs",
+    "pings_load_bus",
+    "publish_loads_bus",
+    "replica_age_unlimited",
+    "requests_stopped",
+    "seeds_failing",
+    "stream_groups_left_out",
+    "stream_groups_over_limit",
+    "watched_keys_denied",
+    "watched_keys_not_read",
+    "watched_keys_of_other_type",
+    "watched_keys_unsupported",
+    "writes_may_be_paused",
+];
+
 /// A remark on the result of a poll, for example about missing permissions of the exporter. Notes are shown next to the
 /// findings. They never affect the overall status, an exit code, a metric or an alert.
 #[derive(Clone, Debug, PartialEq)]

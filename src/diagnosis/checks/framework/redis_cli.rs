@@ -6,6 +6,7 @@ use rce_cluster::model::address::{Address, Target};
 /// A `redis-cli` command line for one node.
 pub fn format_redis_cli(context: &Context<'_>, member: &Member, command: &str) -> String {
     let redis_cli = context.view.redis_cli();
+    let command = guard_user_placeholder(command);
     match &member.target {
         Some(Target::Tcp(Address { host, port })) => {
             format!("{redis_cli} -h {} -p {port} {command}", quote_for_shell(host))
@@ -31,5 +32,15 @@ pub fn format_redis_cli_cluster(
         _ => member.label.to_string(),
     };
     let redis_cli = context.view.redis_cli();
-    format!("{redis_cli} --cluster {command} {} {arguments}", quote_for_shell(&node))
+    format!(
+        "{redis_cli} --cluster {command} {} {}",
+        quote_for_shell(&node),
+        guard_user_placeholder(arguments)
+    )
+}
+
+/// Makes a server refuse `ACL SETUSER` while the reader has not replaced `USER`. It would otherwise create a user of that name, and
+/// reply with `OK`. No user name may contain a space.
+pub(crate) fn guard_user_placeholder(command: &str) -> String {
+    command.replace("ACL SETUSER USER ", "ACL SETUSER 'USER name' ")
 }

@@ -4,8 +4,8 @@
 //! accepts a rule for it: so the nodes that refused a command accept each rule that is offered here. Redis 6.2 accepts any
 //! rule, and also refuses subcommands that it does not have: no rule is offered for those.
 
-use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
+use crate::checks::{format_redis_cli, guard_user_placeholder};
 use rce_cluster::commands::{COMMANDS, Command, CommandId, Frequency, Need};
 use rce_cluster::model::errors::find_denied_user;
 
@@ -15,6 +15,8 @@ pub(in crate::checks) struct MissingRights<'a> {
     pub(super) commands: Vec<&'static Command>,
     /// The nodes that refuse them.
     pub(super) members: Vec<&'a Member>,
+    /// The exporter's user by the configuration.
+    configured_user: Option<&'a str>,
 }
 
 impl<'a> MissingRights<'a> {
@@ -23,13 +25,18 @@ impl<'a> MissingRights<'a> {
         let denied = context.view.snapshots().flat_map(|snapshot| &snapshot.denied_commands);
         let denied: BTreeSet<&str> = denied.map(|denied| denied.command).collect();
 
+        let configured_user = context.view.exporter_user.as_deref();
         let mut groups: BTreeMap<Vec<&str>, Self> = BTreeMap::new();
         for member in &context.view.members {
             let Some(snapshot) = &member.snapshot else { continue };
             let commands = refused_commands(snapshot, need, &denied);
             if !commands.is_empty() {
                 let rules = commands.iter().map(|command| command.acl_rule).collect();
-                let group = groups.entry(rules).or_insert_with(|| Self { commands, members: Vec::new() });
+                let group = groups.entry(rules).or_insert_with(|| Self {
+                    commands,
+                    members: Vec::new(),
+                    configured_user,
+                });
                 group.members.push(member);
             }
         }
@@ -39,7 +46,11 @@ impl<'a> MissingRights<'a> {
     /// Takes a command out, and returns it as a group of its own; `None` if it is not refused.
     pub(super) fn split_off(&mut self, command: CommandId) -> Option<Self> {
         let index = self.commands.iter().position(|refused| refused.name == command.definition().name)?;
-        Some(Self { commands: vec![self.commands.remove(index)], members: self.members.clone() })
+        Some(Self {
+            commands: vec![self.commands.remove(index)],
+            members: self.members.clone(),
+            configured_user: self.configured_user,
+        })
     }
 
     /// The ACL rules that allow the commands.
@@ -49,7 +60,7 @@ impl<'a> MissingRights<'a> {
 
     /// The command that adds the permissions, as typed into `redis-cli`.
     pub(super) fn acl_line(&self) -> String {
-        self.acl_command().join(" ")
+        guard_user_placeholder(&self.acl_command().join(" "))
     }
 
     /// The command that adds the permissions, quoted for a shell, which would otherwise read `|` as a pipe.
@@ -88,9 +99,9 @@ impl<'a> MissingRights<'a> {
             .map_or_else(|| "the exporter's user (USER below)".to_owned(), |name| format!("user {name}"))
     }
 
-    /// The name of the exporter's user, which error replies of Redis 7.2 and later contain.
+    /// The name of the exporter's user. Error replies of Redis 7.2 and later contain it, too.
     fn user(&self) -> Option<&'a str> {
-        find_denied_user(self.error()?)
+        self.error().and_then(find_denied_user).or(self.configured_user)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Notes on a poll: information for the reader that is no problem of the cluster.
 
 use super::watched_keys::note_watched_keys;
-use crate::checks::Note;
 use crate::checks::addresses::{note_outside, note_own_addresses, note_unresolved};
 use crate::checks::prelude::*;
 use crate::checks::reachability::{
@@ -10,10 +9,11 @@ use crate::checks::reachability::{
 use crate::checks::replication::note_exporter_clock;
 use crate::checks::requests::{note_possible_pauses, note_stopped_requests};
 use crate::checks::settings::note_unlimited_replica_age;
+use crate::checks::{NOTE_CODES, Note};
 
 /// All notes on one poll.
 pub fn notes(context: &Context<'_>) -> Vec<Note> {
-    note_failing_seeds(context)
+    let notes: Vec<Note> = note_failing_seeds(context)
         .into_iter()
         .chain(note_outside(context))
         .chain(note_own_addresses(context))
@@ -26,5 +26,11 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
         .chain(note_stopped_requests(context))
         .chain(note_unlimited_replica_age(context))
         .chain(note_exporter_clock(context))
-        .collect()
+        .collect();
+
+    debug_assert!(
+        notes.iter().all(|note| NOTE_CODES.contains(&note.code)),
+        "NOTE_CODES lacks the code of a note"
+    );
+    notes
 }

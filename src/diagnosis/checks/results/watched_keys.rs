@@ -8,7 +8,8 @@ use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_cluster::model::watched_keys::permissions::AclSupport;
 use rce_cluster::model::watched_keys::{
-    KeyContents, KeyRefusal, MAX_CLUSTER_GROUPS, MAX_GROUPS, MAX_NAME_BYTES, StreamGroups, WatchedKey,
+    KeyContents, KeyRefusal, MAX_CLUSTER_GROUPS, MAX_GROUPS, MAX_NAME_BYTES, RefusalReason, StreamGroups,
+    WatchedKey,
 };
 
 /// Keys that a note names, at most.
@@ -30,34 +31,56 @@ pub(super) fn note_watched_keys(context: &Context<'_>) -> Vec<Note> {
 /// The exporter's user lacks a permission for a command or a key.
 fn note_denials(context: &Context<'_>) -> Option<Note> {
     let refused = Refused::find(&context.view.watched_keys, KeyRefusal::is_denied)?;
-    let user = refused.refusals.iter().find_map(|refusal| refusal.user.as_deref());
-    let described =
-        user.map_or_else(|| "The exporter's user (USER below)".to_owned(), |it| format!("User {it}"));
+    let named_user = refused.refusals.iter().find_map(|refusal| refusal.user.as_deref());
+    let user = named_user.or(context.view.exporter_user.as_deref()).unwrap_or("USER");
 
+    let has_reason = |reason| refused.refusals.iter().any(|refusal| refusal.reason == reason);
     let keys = format_count(refused.keys.len(), "watched key");
-    let summary = format!("{described} lacks permissions for {keys}. Add the permissions on every node.");
-    let shell_commands = Vec::from_iter(write_grant(context, user.unwrap_or("USER"), &refused.keys));
+    let lack = match (has_reason(RefusalReason::DeniedCommand), has_reason(RefusalReason::DeniedKey)) {
+        (true, true) => format!("lacks permissions for commands and keys, for {keys}"),
+        (true, false) => format!("may not run commands for {keys}"),
+        (false, _) => format!("may not read {keys}"),
+    };
+    let mut summary = format!("User {user} {lack}. Add the permissions on every node.");
+
+    let grants = list_grants(context.view, &refused);
+    if grants.len() > 1 {
+        summary += " The second command allows the keys. A user with ~* does not need it, and the servers then refuse it.";
+    }
+    let shell_commands = grants.iter().filter_map(|rules| write_grant(context, user, rules)).collect();
     Some(Note { code: "watched_keys_denied", content: refused.describe(summary), shell_commands })
 }
 
-/// The command that adds the permissions on all nodes; on a managed service, the way of its provider.
+/// The rules of each `ACL SETUSER` that is needed.
 ///
-/// A key gets a rule only if `TYPE` is denied for it, because a server refuses such a rule if the user may use all keys.
-fn write_grant(context: &Context<'_>, user: &str, keys: &[&WatchedKey]) -> Option<String> {
-    let view = context.view;
-    let node = view.members.iter().find(|member| member.is_up())?;
+/// If the user may use all keys, a server refuses a rule for a key, and with it all other rules of that command. While `TYPE` is denied,
+/// no reply shows which keys the user has. The rules for the keys then get a command of their own.
+fn list_grants(view: &ClusterView, refused: &Refused<'_>) -> Vec<Vec<String>> {
     let is_everywhere = |feature| view.members.iter().all(|it| it.has_feature(feature) != Some(false));
     let support = AclSupport {
         has_read_patterns: is_everywhere(Feature::ReadPatterns),
         has_no_touch: is_everywhere(Feature::NoTouch),
     };
 
-    let mut rules = support.list_command_rules();
-    for key in keys {
-        if key.refusals.iter().any(|refusal| refusal.command == KeyCommand::Type) {
-            rules.push(support.format_key_rule(&key.name));
-        }
+    let may_lack_key = |refusal: &KeyRefusal| {
+        refusal.reason == RefusalReason::DeniedKey || refusal.command == KeyCommand::Type
+    };
+    let keys = refused.keys.iter().filter(|key| key.refusals.iter().any(may_lack_key));
+    let key_rules = Vec::from_iter(keys.map(|key| support.format_key_rule(&key.name)));
+    let command_rules = support.list_command_rules();
+
+    let is_key_denied = refused.refusals.iter().any(|refusal| refusal.reason == RefusalReason::DeniedKey);
+    if is_key_denied || key_rules.is_empty() {
+        vec![[command_rules, key_rules].concat()]
+    } else {
+        vec![command_rules, key_rules]
     }
+}
+
+/// The command that adds rules on all nodes; on a managed service, the way of its provider.
+fn write_grant(context: &Context<'_>, user: &str, rules: &[String]) -> Option<String> {
+    let view = context.view;
+    let node = view.members.iter().find(|member| member.is_up())?;
 
     let rules = rules.iter().map(|rule| quote_for_shell(rule)).join(" ");
     let command = format!("ACL SETUSER {} {rules}", quote_for_shell(user));

@@ -193,18 +193,26 @@ pub(super) fn list_by_reason<'a>(
 /// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
 const MAX_NOTE_COMMANDS: usize = 1;
 
+/// The same for a note about the whole cluster, whose commands all differ.
+const MAX_CLUSTER_NOTE_COMMANDS: usize = 10;
+
 pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> std::fmt::Result {
     let Note { code, content, shell_commands } = note;
     writeln!(out, "\nnote: {code}")?;
     write_line(out, &format!("  {}", content.summary))?;
     write_evidence(out, content)?;
 
-    for command in shell_commands.iter().take(MAX_NOTE_COMMANDS) {
+    let (limit, which) = if content.subject.nodes.is_empty() {
+        (MAX_CLUSTER_NOTE_COMMANDS, "")
+    } else {
+        (MAX_NOTE_COMMANDS, ", one per node")
+    };
+    for command in shell_commands.iter().take(limit) {
         write_line(out, &format!("  $ {}", view.operator.adapt_line(command)))?;
     }
-    match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
+    match shell_commands.len().saturating_sub(limit) {
         0 => Ok(()),
-        more => writeln!(out, "  and {}, one per node (--format json)", format_count(more, "more command")),
+        more => writeln!(out, "  and {}{which} (--format json)", format_count(more, "more command")),
     }
 }
 

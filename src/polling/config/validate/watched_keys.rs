@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::config::errors::Section;
+use crate::config::key_names::find_syntax_in_name;
 use rce_cluster::model::units::Text;
 use rce_cluster::model::watched_keys::{MAX_KEYS, MAX_NAME_BYTES};
 
@@ -21,8 +22,8 @@ pub(super) fn read_watched_keys(section: &mut Section<'_>, items: Vec<Option<Tex
         let path = format!("{KEY}[{index}]");
         if name.is_empty() || name.len() > MAX_NAME_BYTES {
             section.invalid(&path, format!("found {} bytes, wanted 1 to {MAX_NAME_BYTES}", name.len()));
-        } else if name.contains('*') {
-            section.warn(&path, "a name is never a pattern: only the key with exactly this name is watched");
+        } else if let Some(warning) = find_syntax_in_name(&name) {
+            section.warn(&path, warning);
         }
 
         let name = Arc::from(name);

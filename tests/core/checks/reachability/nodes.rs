@@ -157,7 +157,7 @@ fn view_incomplete() {
     let noperm = "NOPERM this user has no permissions to run the 'cluster|nodes' command";
     let checked =
         assert_fires_only(&healthy().refuse("r1", CommandId::ClusterNodes, noperm), &["view_incomplete"]);
-    assert_eq!(evidence(checked.finding("view_incomplete"), "acl"), "ACL SETUSER USER +cluster|nodes");
+    assert_eq!(evidence(checked.finding("view_incomplete"), "acl"), "ACL SETUSER 'USER name' +cluster|nodes");
     // A missing or denied optional command is a note, not a finding.
     assert_fires_only(
         &healthy().refuse("m1", CommandId::ClusterLinks, "ERR unknown subcommand 'LINKS'. Try CLUSTER HELP."),

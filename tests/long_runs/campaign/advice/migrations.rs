@@ -46,7 +46,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = open_slot(name, in_memory());
         stage.change(&stage.node(1), "ACL SETUSER default -restore-asking");
         fail_to_migrate(&stage, &stage.node(1), "NOPERM");
-        stage.fill_in(" USER ", " default ");
+        stage.fill_in(" 'USER name' ", " default ");
         finish_migration(stage)
     }),
     Scenario("migration_stalled target_refuses_keys", |name| {
@@ -80,7 +80,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
                 .conf("masterauth secret"),
         );
         start_atomic_migration(&stage);
-        stage.fill_in(" USER ", " repl ");
+        stage.fill_in(" 'USER name' ", " repl ");
         stage.follow_all();
         stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
         stage.finish()

@@ -143,7 +143,6 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             "username: monitor, password: secret",
         );
         stage.cluster.all(&["ACL", "SETUSER", "monitor", "-cluster"]);
-        stage.fill_in(" USER ", " monitor ");
         stage.expected_errors = &["not configured to use an ACL file"];
         stage.finish()
     }),

@@ -194,7 +194,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover().conf("repl-diskless-sync no"));
         stage.change(&stage.primary, "ACL SETUSER default -psync");
         stage.send(&stage.primary, "CLIENT KILL TYPE replica");
-        stage.fill_in(" USER ", " default ");
+        stage.fill_in(" 'USER name' ", " default ");
         stage.follow_all();
         // The first sync, that by SYNC, and that of the repair. A partial sync would resume at the wrong offset.
         stage.await_reply(&stage.primary, "INFO stats", "sync_full:3");
@@ -217,7 +217,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             silence.iter().any(|line| info.contains(line))
         };
         assert!((0..40).any(has_missed_stream), "the primary has never missed the acknowledgement");
-        stage.fill_in(" USER ", " default ");
+        stage.fill_in(" 'USER name' ", " default ");
         stage.finish()
     }),
     Scenario("replication_lag replica_lacks_keys", |name| {
@@ -234,7 +234,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("replica_link_down replconf_refused", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.change(&stage.primary, "ACL SETUSER default -replconf");
-        stage.fill_in(" USER ", " default ");
+        stage.fill_in(" 'USER name' ", " default ");
         stage.finish()
     }),
     Scenario("resync_loop buffers_too_small", |name| {

@@ -1,6 +1,6 @@
 //! The permissions that `access` and the note print allow the watched keys, and nothing else.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{LENGTH, PENDING, find_length, list_notes, run_with_config, set_slow_interval, write_config};
 use crate::common::exporter::Exporter;
@@ -10,6 +10,12 @@ use crate::common::tools::run;
 use crate::real_cluster::denied_settings::{create_user, seed};
 
 const KEYS: [&str; 3] = ["orders", "a*", "it's $(x) \"y\"\n+@all"];
+
+fn run_commands(note: &Value) {
+    for command in note["commands"].as_array().unwrap() {
+        run("sh", &["-c", &command.as_str().unwrap().replacen("redis-cli", &cli_program(), 1)]);
+    }
+}
 
 #[test]
 fn user_of_access_reads_only_the_lengths_of_these_keys() {
@@ -70,13 +76,31 @@ fn missing_permission_is_a_note_whose_commands_add_it() {
     let notes = list_notes(&config);
     assert_eq!(notes.len(), 1, "{notes:#?}");
     assert_eq!(notes[0]["note"], "watched_keys_denied");
-    for command in notes[0]["commands"].as_array().unwrap() {
-        let command = command.as_str().unwrap().replacen("redis-cli", &cli_program(), 1);
-        run("sh", &["-c", &command.replacen(" USER ", " monitor ", 1)]);
-    }
+    run_commands(&notes[0]);
 
     exporter.until("the running exporter reads all keys", |samples| {
         samples.all(LENGTH, &[]).count() == 3 && samples.find(PENDING, &[]) == Some(10.0)
     });
     assert_eq!(list_notes(&config), [json!(null); 0]);
+}
+
+#[test]
+fn commands_of_the_note_work_for_a_user_with_all_keys_and_for_one_without_any() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(1, 0).boot();
+    let node = cluster.primary(0);
+    fill_stream(&cluster, node, "orders");
+    let config = write_config(&seed(&cluster), &["orders"]);
+
+    for keys in ["~*", "resetkeys"] {
+        create_user(&cluster, true);
+        cluster.all(&["ACL", "SETUSER", "monitor", keys]);
+
+        run_commands(&list_notes(&config)[0]);
+
+        assert_eq!(list_notes(&config), [json!(null); 0], "{keys}");
+        assert_eq!(cluster.cli(node, &["ACL", "USERS"]), "default\nmonitor");
+    }
 }
