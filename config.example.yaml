@@ -118,6 +118,9 @@ defaults:
   # Names of queues and streams whose lengths and consumer groups are exported, at most 1000. A name is never a pattern. The
   # command `access` prints the permissions for them. See docs/reference/watched-keys.md.
   watched_keys: []
+  # Names of sorted sets whose scores are the times at which jobs are due. They are watched keys, too, and the number of their
+  # overdue jobs is exported.
+  watched_schedules: []
   # Once per poll.slow_interval, open an extra connection to each node, to test that new clients can connect. The exporter
   # logs in, sends PING and closes the connection. A late reply opens further connections, unless both this key and
   # stall_pings are false. Turn both off where new connections are limited or cost money. See docs/how-it-decides.md.

@@ -27,7 +27,7 @@ use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
 use rce_trackers::membership::IdsByCluster;
 use rce_trackers::previous_poll::PreviousPoll;
-use rce_trackers::watched_keys::OwnReadCounter;
+use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter};
 use rce_trackers::{HistorySummary, Trackers};
 
 pub use state_file::{SavedState, StateError, StateIdentity};
@@ -48,6 +48,9 @@ pub struct History {
     /// What the reads of watched keys have added to the counters of the nodes.
     #[doc(hidden)]
     pub own_reads: OwnReadCounter,
+    /// What was seen of the watched keys, on its way from one poller to the next.
+    #[doc(hidden)]
+    pub key_histories: KeyHistories,
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,

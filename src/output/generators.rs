@@ -80,9 +80,13 @@ pub fn insert_acl_user(text: &str, user: &str) -> String {
 }
 
 /// The ACL SETUSER commands that add the permissions for these watched keys, each with the server versions that it is for.
-pub fn list_key_acl_lines(user: &str, keys: &[Arc<str>]) -> [(&'static str, String); ACL_SUPPORT.len()] {
+pub fn list_key_acl_lines(
+    user: &str,
+    keys: &[Arc<str>],
+    has_schedules: bool,
+) -> [(&'static str, String); ACL_SUPPORT.len()] {
     ACL_SUPPORT.map(|(servers, support)| {
-        let mut rules = support.list_command_rules();
+        let mut rules = support.list_command_rules(has_schedules);
         rules.extend(keys.iter().map(|key| support.format_key_rule(key)));
         (servers, format!("ACL SETUSER {} {}", quote_for_shell(user), rules.join(" ")))
     })

@@ -131,6 +131,7 @@ impl Poller {
         let connector = Arc::new(connector);
 
         let partial_counts = std::mem::take(&mut history.partial_key_counts);
+        let key_histories = std::mem::take(&mut history.key_histories);
         Self {
             settings: Arc::new(analysis_settings(cluster, poll_settings.interval)),
             poll_settings,
@@ -148,7 +149,7 @@ impl Poller {
                 Arc::clone(&connector),
                 partial_counts,
             ),
-            key_reader: KeyReader::new(poll_settings, Arc::clone(&connector)),
+            key_reader: KeyReader::new(poll_settings, Arc::clone(&connector), key_histories),
             prober: Prober::new(poll_settings, Arc::clone(&connector)),
             client_list_reader: ClientListReader::default(),
             blocked_client_reader: BlockedClientReader::default(),
@@ -196,6 +197,7 @@ impl Poller {
     /// The history of the cluster, for the next poller.
     pub fn into_history(mut self) -> History {
         self.history.partial_key_counts = self.key_counter.partial;
+        self.history.key_histories = self.key_reader.into_histories();
         self.history
     }
 

@@ -50,6 +50,7 @@ pub(crate) const CHANGING: &[&str] = &[
     "CLUSTER MIGRATION CANCEL",
     "CONFIG SET tls-cert-file",
     "UNLINK",
+    "XGROUP CREATE",
     "--cluster add-node",
     "--cluster fix",
     "CLUSTER RESET",

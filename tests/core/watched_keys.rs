@@ -1,4 +1,5 @@
 //! The reads of watched keys, with simulated keys on a simulated cluster.
 
+mod groups;
 mod reads;
 mod simulated_keys;

@@ -9,7 +9,7 @@ use crate::common::real_servers::available;
 use crate::common::tools::run;
 
 #[test]
-fn example_rules_fire_for_a_growing_queue_and_a_stuck_group() {
+fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healthy_queue() {
     if !available("promtool") {
         return;
     }
@@ -20,13 +20,23 @@ fn example_rules_fire_for_a_growing_queue_and_a_stuck_group() {
         .unwrap();
 
     let age = "stream_group_oldest_pending_age_seconds";
+    let lag = "stream_group_lag_entries";
+    let overdue = "schedule_long_overdue_jobs";
     let series = [
-        ("key_length", "redis_cluster='grows',instance='a',key='celery'", "1000+100x30"),
-        ("key_length", "redis_cluster='grows',instance='b',key='celery'", "1000+100x30"),
-        ("key_length", "redis_cluster='drains',key='celery'", "9000-100x30"),
-        ("key_length", "redis_cluster='short',key='celery'", "0+10x30"),
-        (age, "redis_cluster='stuck',key='orders',group='shipping'", "0+60x30"),
-        (age, "redis_cluster='works',key='orders',group='shipping'", "5+0x30"),
+        ("key_length", "redis_cluster='grows',instance='a',key='bull:{mail}:wait'", "1000+100x60"),
+        ("key_length", "redis_cluster='grows',instance='b',key='bull:{mail}:wait'", "1000+100x60"),
+        ("key_length", "redis_cluster='drains',key='bull:{mail}:wait'", "9000-100x60"),
+        ("key_length", "redis_cluster='short',key='bull:{mail}:wait'", "0+10x60"),
+        ("key_length", "redis_cluster='burst',key='bull:{mail}:wait'", "0x20 90000-1000x40"),
+        ("key_length", "redis_cluster='waves',key='bull:{mail}:wait'", "2000+100x24 2000+100x24 2000+100x10"),
+        (age, "redis_cluster='stuck',key='orders',group='shipping'", "0+60x60"),
+        (lag, "redis_cluster='stuck',key='orders',group='shipping'", "0+5x60"),
+        (age, "redis_cluster='works',key='orders',group='shipping'", "5+0x60"),
+        (age, "redis_cluster='backlog',key='orders',group='shipping'", "0+60x60"),
+        (lag, "redis_cluster='backlog',key='orders',group='shipping'", "90000-1000x60"),
+        (overdue, "redis_cluster='stopped',key='delayed'", "0+60x60"),
+        (overdue, "redis_cluster='restarted',key='delayed'", "0x45 30 90 0x12"),
+        ("schedule_overdue_jobs", "redis_cluster='busy',key='delayed'", "40+0x60"),
     ];
     let series = series.map(|(name, labels, values)| {
         json!({"series": format!("rediscluster_{name}{{{labels}}}"), "values": values})
@@ -35,10 +45,11 @@ fn example_rules_fire_for_a_growing_queue_and_a_stuck_group() {
     let firing = [
         "{alertname='QueueGrows',redis_cluster='grows'}",
         "{alertname='ConsumerGroupStuck',redis_cluster='stuck'}",
+        "{alertname='JobsOverdue',redis_cluster='stopped'}",
     ];
     let wanted = json!({
-        "expr": "count by (alertname, redis_cluster) (ALERTS{alertstate='firing'})",
-        "eval_time": "25m",
+        "expr": "group by (alertname, redis_cluster) (last_over_time(ALERTS{alertstate='firing'}[30m]))",
+        "eval_time": "60m",
         "exp_samples": firing.map(|labels| json!({"labels": labels, "value": 1})),
     });
     let test = json!({

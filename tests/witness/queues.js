@@ -1,4 +1,4 @@
-// Fills a queue of BullMQ, and prints its keys with the counts that BullMQ reports: `node queues.js HOST PORT`.
+// Fills a queue of BullMQ, and prints the counts that BullMQ reports for its keys, and when its delayed jobs are due: `node queues.js HOST PORT`.
 "use strict";
 const { once } = require("node:events");
 const { Queue, Worker } = require("bullmq");
@@ -27,8 +27,14 @@ async function main() {
   await add(7, { delay: 3600_000 });
   await add(5, { priority: 2 });
 
+  // No worker moves these jobs when they are due. Three were due an hour ago, and four a moment ago.
+  await add(3, { timestamp: Date.now() - 3600_000, delay: 1000 });
+  await add(4, { timestamp: Date.now() - 2000, delay: 1000 });
+
   const counts = await queue.getJobCounts(...STATES);
-  console.log(JSON.stringify(Object.fromEntries(STATES.map((state) => [queue.toKey(state), counts[state]]))));
+  const lengths = Object.fromEntries(STATES.map((state) => [queue.toKey(state), counts[state]]));
+  const dueTimes = (await queue.getDelayed()).map((job) => (job.timestamp + job.delay) / 1000);
+  console.log(JSON.stringify({ lengths, schedule: queue.toKey("delayed"), dueTimes }));
   process.exit(0);
 }
 

@@ -24,6 +24,7 @@ ROOT = Path(__file__).resolve().parents[2]
 STREAM = "orders"
 AGE = "rediscluster_stream_group_oldest_pending_age_seconds"
 MAX_AGE_ERROR = 3  # seconds from a poll to the client's own query
+LONG_OVERDUE = 60  # seconds
 
 
 class Fact(NamedTuple):
@@ -103,6 +104,14 @@ def list_stream_facts(client: Any) -> list[Fact]:
     return facts
 
 
+def list_schedule_facts(key: str, due_times: list[float]) -> list[Fact]:
+    delays = [time.time() - due for due in due_times]
+    return [
+        Fact("rediscluster_schedule_overdue_jobs", None, [key], sum(delay > 0 for delay in delays)),
+        Fact("rediscluster_schedule_long_overdue_jobs", None, [key], sum(delay > LONG_OVERDUE for delay in delays)),
+    ]
+
+
 def is_right(fact: Fact, values: list[float]) -> bool:
     if fact.value is None:
         return not values
@@ -117,10 +126,11 @@ def compare(program: str, peer: str, nodes: list[str], folder: Path) -> bool:
     host, port = nodes[0].rsplit(":", 1)
     client = redis.RedisCluster(host=host, port=int(port), decode_responses=True)
     fill_stream(client)
-    job_counts = json.loads(run("node", Path(__file__).with_suffix(".js"), host, port))
+    queue = json.loads(run("node", Path(__file__).with_suffix(".js"), host, port))
+    job_counts = queue["lengths"]
 
     config = folder / "config.yaml"
-    cluster = dict(name="shop", seeds=nodes[:1], watched_keys=[*job_counts, STREAM])
+    cluster = dict(name="shop", seeds=nodes[:1], watched_keys=[*job_counts, STREAM], watched_schedules=[queue["schedule"]])
     config.write_text(json.dumps(dict(poll=dict(interval="1s"), clusters=[cluster])))
     peer_flags = [f"--redis.addr={nodes[0]}", "--is-cluster", f"--check-single-keys={','.join(job_counts)}"]
 
@@ -133,6 +143,7 @@ def compare(program: str, peer: str, nodes: list[str], folder: Path) -> bool:
         our_text = fetch(ours, "/metrics")
 
     facts = [Fact("rediscluster_key_length", "redis_key_size", [key], count) for key, count in job_counts.items()]
+    facts += list_schedule_facts(queue["schedule"], queue["dueTimes"])
     facts += list_stream_facts(client)
 
     print(run(os.environ.get("REDIS_SERVER", "redis-server"), "--version").split(" sha=")[0])

@@ -36,6 +36,10 @@ pub enum Feature {
     ReadPatterns,
     /// `CLIENT NO-TOUCH`.
     NoTouch,
+    /// The lag of a consumer group leaves out the entries that were removed unread.
+    LagWithoutRemovedEntries,
+    /// When a consumer group reads on after removed entries, the server counts these as read.
+    SkippedEntriesCountAsRead,
 }
 
 impl Feature {
@@ -50,6 +54,8 @@ impl Feature {
             Self::ShardIds | Self::PortForEachProtocol | Self::ReplicatedSlotLoss | Self::NoTouch => {
                 (Some((7, 2)), Some((7, 2)))
             }
+            Self::LagWithoutRemovedEntries => (Some((7, 2)), None),
+            Self::SkippedEntriesCountAsRead => (Some((7, 4)), Some((8, 1))),
             Self::LightPublishMessages => (None, Some((8, 0))),
             Self::HiddenForeignKeys => (Some((8, 4)), None),
             Self::KindsOfSlotStats => (Some((8, 6)), None),

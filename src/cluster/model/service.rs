@@ -111,9 +111,12 @@ pub struct ServiceSettings {
     /// Key `operator`: how people run printed commands.
     #[doc(hidden)]
     pub operator: Arc<Operator>,
-    /// Key `watched_keys`: the names of the keys whose lengths are read.
+    /// Key `watched_keys`: the names of the keys whose lengths are read. It also has those of `watched_schedules`.
     #[doc(hidden)]
     pub watched_keys: Vec<Arc<str>>,
+    /// Key `watched_schedules`: the names of the sorted sets whose scores are the times of jobs.
+    #[doc(hidden)]
+    pub watched_schedules: Vec<Arc<str>>,
 }
 
 /// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.

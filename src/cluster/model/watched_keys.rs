@@ -6,6 +6,7 @@ pub mod permissions;
 use std::fmt;
 use std::sync::Arc;
 
+use super::time::MonotonicTime;
 use key_commands::KeyCommand;
 
 /// Watched keys of one cluster, at most.
@@ -23,6 +24,12 @@ pub const MAX_LISTED_GROUPS: usize = 1000;
 /// Consumer groups of all streams of a cluster that are read in each poll, at most. It limits the memory and the size of a scrape.
 pub const MAX_CLUSTER_GROUPS: usize = 10_000;
 
+/// Seconds after which an overdue job counts as long overdue. A working application moves its due jobs sooner.
+pub const LONG_OVERDUE_SECONDS: f64 = 60.0;
+
+/// Seconds for which a note reports a lost group or lost entries.
+pub const LOSS_NOTE_SECONDS: f64 = 24.0 * 3600.0;
+
 /// One key in one poll.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchedKey {
@@ -32,6 +39,62 @@ pub struct WatchedKey {
     pub refusals: Vec<KeyRefusal>,
     /// Why its length or its groups are unknown, unless a refusal explains that.
     pub failure: Option<ReadFailure>,
+    /// Whether it has existed in any poll since the exporter started.
+    pub was_seen: bool,
+    /// Whether the configuration lists it under `watched_schedules`.
+    pub is_schedule: bool,
+    /// `None` unless it is a schedule whose jobs were counted.
+    pub overdue: Option<OverdueJobs>,
+    /// The consumer groups that it had, and has no longer.
+    pub gone_groups: Vec<GoneGroup>,
+}
+
+/// The members of a schedule whose time has passed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct OverdueJobs {
+    pub all: u64,
+    /// Those whose time has passed more than [`LONG_OVERDUE_SECONDS`] ago.
+    pub long: u64,
+}
+
+/// A consumer group that no longer exists.
+#[derive(Clone, Debug, PartialEq)]
+pub struct GoneGroup {
+    pub name: Arc<str>,
+    /// The last entry that it was seen to have read.
+    pub last_delivered: Option<EntryId>,
+    /// The first poll without it.
+    pub since: MonotonicTime,
+}
+
+/// The id of an entry of a stream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct EntryId {
+    /// The Unix time at which the entry was added, unless the application has chosen the id.
+    pub milliseconds: u64,
+    pub sequence: u64,
+}
+
+impl EntryId {
+    /// September 2001. An earlier id is a number that the application has chosen.
+    const EARLIEST_TIME: u64 = 1_000_000_000_000;
+
+    /// Parses a text such as `1800000000000-3`.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (milliseconds, sequence) = text.split_once('-')?;
+        Some(Self { milliseconds: milliseconds.parse().ok()?, sequence: sequence.parse().ok()? })
+    }
+
+    /// The Unix time in seconds; `None` if the id is too small for a time.
+    pub fn to_seconds(self) -> Option<f64> {
+        (self.milliseconds >= Self::EARLIEST_TIME).then_some(self.milliseconds as f64 / 1e3)
+    }
+}
+
+impl fmt::Display for EntryId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.milliseconds, self.sequence)
+    }
 }
 
 /// Why a key was not read.
@@ -91,16 +154,25 @@ pub enum StreamGroups {
 }
 
 /// One consumer group of a stream.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct ConsumerGroup {
     pub name: Arc<str>,
     pub consumers: Option<u64>,
     /// Entries that were read and not acknowledged.
     pub pending: Option<u64>,
-    /// Entries that were not read; `None` before Redis 7.0, and after entries in the unread part were deleted.
+    /// Entries of the stream that were not read; `None` if the server does not know their number.
     pub lag: Option<u64>,
     /// Seconds since the oldest pending entry was added; 0 without one, and `None` if its id is no time.
     pub oldest_pending_age: Option<f64>,
+    pub last_delivered: Option<EntryId>,
+    /// The server's count of the entries that the group has read.
+    pub entries_read: Option<u64>,
+    /// Entries that were removed before the group read them, at least; `None` if the replies do not show that.
+    pub removed_unread: Option<u64>,
+    /// The last poll in which that number has grown.
+    pub removed_at: Option<MonotonicTime>,
+    /// Whether it lastingly has all entries of the stream left to read, while the replies do not show removed entries.
+    pub is_at_oldest_entry: bool,
 }
 
 /// A command that a node refuses for a key.

@@ -3,11 +3,8 @@
 use crate::model::reply::Reply;
 use crate::model::time::WallTime;
 use crate::model::watched_keys::{
-    ConsumerGroup, MAX_GROUPS, MAX_LISTED_GROUPS, MAX_NAME_BYTES, StreamGroups,
+    ConsumerGroup, EntryId, MAX_GROUPS, MAX_LISTED_GROUPS, MAX_NAME_BYTES, StreamGroups,
 };
-
-/// September 2001, in seconds. An earlier id is a number that the application has chosen.
-const EARLIEST_ID: f64 = 1e9;
 
 /// Seconds by which an id may lie in the future, because the clock of a former primary was ahead.
 const MAX_CLOCK_LEAD: f64 = 60.0;
@@ -38,6 +35,9 @@ fn parse_group(group: &Reply) -> Option<ConsumerGroup> {
         pending,
         lag: count("lag"),
         oldest_pending_age: (pending == Some(0)).then_some(0.0),
+        last_delivered: group.get("last-delivered-id").and_then(Reply::text).and_then(EntryId::parse),
+        entries_read: count("entries-read"),
+        ..ConsumerGroup::default()
     })
 }
 
@@ -45,11 +45,10 @@ fn parse_group(group: &Reply) -> Option<ConsumerGroup> {
 pub fn parse_pending_age(reply: &Reply, server_time: WallTime) -> Option<f64> {
     let Some(entry) = reply.array()?.first() else { return Some(0.0) };
     let id = entry.array()?.first()?.text()?;
-    let (milliseconds, _sequence) = id.split_once('-')?;
-    let added_at = milliseconds.parse::<u64>().ok()? as f64 / 1e3;
+    let added_at = EntryId::parse(id)?.to_seconds()?;
 
     let age = server_time.as_seconds() - added_at;
-    if added_at < EARLIEST_ID || age < -MAX_CLOCK_LEAD {
+    if age < -MAX_CLOCK_LEAD {
         return None;
     }
     Some((age.max(0.0) * 1e3).round() / 1e3)

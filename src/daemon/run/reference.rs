@@ -70,6 +70,7 @@ pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
         }
 
         let name = &cluster.name;
+        let has_schedules = !cluster.service.watched_schedules.is_empty();
         let Some(user) = cluster.credentials.read_user_name() else {
             text += &format!(
                 "\n# The watched keys of cluster {name} are left out, because its username_file cannot be read.\n"
@@ -81,11 +82,11 @@ pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
             "\n# The watched keys of cluster {name}, for the user with which its configuration logs in. Run one of these lines on every node.\n\
              # If the user may read all keys already (~*), it needs only the commands:\n"
         );
-        for (servers, line) in list_key_acl_lines(&user, &[]) {
+        for (servers, line) in list_key_acl_lines(&user, &[], has_schedules) {
             text += &format!("# {servers}\n{line}\n");
         }
         text += "# Any other user also needs the keys:\n";
-        for (servers, line) in list_key_acl_lines(&user, keys) {
+        for (servers, line) in list_key_acl_lines(&user, keys, has_schedules) {
             text += &format!("# {servers}\n{line}\n");
         }
     }

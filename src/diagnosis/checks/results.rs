@@ -8,6 +8,7 @@ pub(super) mod groups;
 pub(super) mod inhibition;
 mod node_service;
 pub(super) mod notes;
+mod queues;
 mod silent_replicas;
 pub(super) mod uncounted_harm;
 mod watched_keys;

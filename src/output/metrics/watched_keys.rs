@@ -3,13 +3,23 @@
 use super::SampleSource::ClusterBy;
 use super::{EmitSample, Metric, SampleValue};
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::watched_keys::{ConsumerGroup, StreamGroups};
+use rce_cluster::model::watched_keys::{ConsumerGroup, OverdueJobs, StreamGroups};
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "key_length",
         "Entries of a watched list, stream, set, sorted set or hash; 0 if the key does not exist",
         ClusterBy(&["key"], emit_lengths),
+    ),
+    Metric::gauge(
+        "schedule_overdue_jobs",
+        "Members of a watched schedule whose time has passed; 0 if the key does not exist (ZCOUNT)",
+        ClusterBy(&["key"], |result, emit| emit_overdue_jobs(result, |jobs| jobs.all, emit)),
+    ),
+    Metric::gauge(
+        "schedule_long_overdue_jobs",
+        "Members of a watched schedule whose time has passed more than a minute ago (ZCOUNT)",
+        ClusterBy(&["key"], |result, emit| emit_overdue_jobs(result, |jobs| jobs.long, emit)),
     ),
     Metric::gauge(
         "stream_groups",
@@ -21,6 +31,13 @@ pub(super) static METRICS: &[Metric] = &[
         "Entries that the group has not read; absent if the server does not know, as before Redis 7.0 (XINFO GROUPS lag)",
         ClusterBy(&["key", "group"], |result, emit| {
             emit_groups(result, |group| group.lag.map(SampleValue::from), emit);
+        }),
+    ),
+    Metric::counter(
+        "stream_group_removed_unread_entries_total",
+        "Entries that were removed before the group read them, at least; only on Redis 7.0 and Valkey (XINFO GROUPS lag, XLEN)",
+        ClusterBy(&["key", "group"], |result, emit| {
+            emit_groups(result, |group| group.removed_unread.map(SampleValue::from), emit);
         }),
     ),
     Metric::gauge(
@@ -50,6 +67,14 @@ fn emit_lengths(result: &PollResult, emit: &mut EmitSample<'_>) {
     for key in &result.view.watched_keys {
         if let Some(length) = key.length() {
             emit(&[("key", &key.name)], length.into());
+        }
+    }
+}
+
+fn emit_overdue_jobs(result: &PollResult, read: fn(OverdueJobs) -> u64, emit: &mut EmitSample<'_>) {
+    for key in &result.view.watched_keys {
+        if let Some(jobs) = key.overdue {
+            emit(&[("key", &key.name)], read(jobs).into());
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Finds mistakes in the names of watched keys. A name that is misread has the length 0 for ever, like an empty queue.
 
 /// The settings that list names of keys.
-pub(super) const KEY_LISTS: [&str; 1] = ["watched_keys"];
+pub(super) const KEY_LISTS: [&str; 2] = ["watched_keys", "watched_schedules"];
 
 /// The error for a name with a hash tag and without quotes.
 pub(super) const NEEDS_QUOTES: &str =

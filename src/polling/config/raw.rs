@@ -90,6 +90,7 @@ pub(super) struct RawCluster {
     pub(super) hot_keys: bool,
     /// `None` for a name that could not be read.
     pub(super) watched_keys: Vec<Option<Text>>,
+    pub(super) watched_schedules: Vec<Option<Text>>,
     #[serde(deserialize_with = "units::switch")]
     pub(super) connection_probes: Option<bool>,
     #[serde(deserialize_with = "units::switch")]

@@ -15,9 +15,10 @@ use super::ratios::normalize_ratio;
 use super::value_reader::{Mismatch, ReadError, ValueReader};
 
 /// Keys that take a list; or one text with commas, as environment variables and flags give it.
-const LISTS: [&str; 10] = [
+const LISTS: [&str; 11] = [
     "seeds",
     "watched_keys",
+    "watched_schedules",
     "ignored_error_codes",
     "ignored_error_commands",
     "ignored_risky_settings",

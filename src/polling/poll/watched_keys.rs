@@ -20,7 +20,7 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::WatchedKey;
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
-use rce_trackers::watched_keys::{OwnReadCounter, ReadPlan};
+use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter, ReadPlan};
 
 /// How long a poll waits for the watched keys.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,15 +50,19 @@ struct FinishedRequest {
 }
 
 impl KeyReader {
-    pub(super) fn new(settings: Poll, connector: Arc<Connector>) -> Self {
+    pub(super) fn new(settings: Poll, connector: Arc<Connector>, histories: KeyHistories) -> Self {
         Self {
-            plan: ReadPlan::new(&connector.cluster.service.watched_keys),
+            plan: ReadPlan::new(&connector.cluster.service, histories),
             settings,
             connector,
             clients: BTreeMap::new(),
             tasks: JoinSet::new(),
             latest_start: Instant::now(),
         }
+    }
+
+    pub(super) fn into_histories(self) -> KeyHistories {
+        self.plan.into_histories()
     }
 
     pub(super) fn has_keys(&self) -> bool {
@@ -123,7 +127,9 @@ impl KeyReader {
         for node in self.plan.list_idle_nodes() {
             let Some(member) = view.member(node) else { continue };
             let Some(snapshot) = &member.snapshot else { continue };
-            let Some(calls) = self.plan.take_request(member) else { continue };
+            let Some(calls) = self.plan.take_request(member, estimate_server_time(view, node)) else {
+                continue;
+            };
 
             let known = self.clients.remove(&node).filter(|client| *client.target() == snapshot.target);
             let mut client = known
@@ -157,7 +163,7 @@ impl KeyReader {
     }
 }
 
-/// The present time by the clock of a server. The ids of its streams come from that clock.
+/// The present time by the clock of a server. The ids of its streams come from that clock, and scores are compared with it.
 fn estimate_server_time(view: &ClusterView, node: NodeId) -> WallTime {
     let Some(snapshot) = view.member(node).and_then(|member| member.snapshot.as_deref()) else {
         return wall_clock().to_wall_time(now());

@@ -2,6 +2,7 @@
 
 use super::key_tracker::{KeyTracker, ReadStage};
 use super::node_permissions::NodePermissions;
+use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::RefusalReason;
 use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 
@@ -56,13 +57,14 @@ impl KeyRequest {
         index: usize,
         key: &KeyTracker,
         permissions: &NodePermissions,
+        server_time: WallTime,
     ) -> Admission {
         let Some(due) = key.due else { return Admission::Skipped };
         if due.stage != self.stage {
             return Admission::Full;
         }
 
-        let mut reads = key.list_reads(due.stage, permissions);
+        let mut reads = key.list_reads(due.stage, permissions, server_time);
         reads.dedup_by(|read, earlier| {
             read.command == earlier.command && permissions.is_on_trial(read.command)
         });

@@ -4,18 +4,21 @@
 
 use std::sync::Arc;
 
+use super::group_history::StreamState;
 use super::node_permissions::{NodePermissions, parse_refusal};
 use super::read_targets::{ReadTarget, Redirect, find_owner};
+use super::schedule_tracker::ScheduleTracker;
 use super::stream_tracker::StreamTracker;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::error_codes::to_public_code;
 use rce_cluster::model::reply::Reply;
+use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::compute_slot;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 use rce_cluster::model::watched_keys::{
-    KeyContents, KeyRefusal, ReadFailure, RefusalReason, StreamGroups, WatchedKey,
+    KeyContents, KeyRefusal, OverdueJobs, ReadFailure, RefusalReason, StreamGroups, WatchedKey,
 };
 
 /// Requests for one key in one poll, at most. A stream that is seen for the first time needs five, and each redirect one more.
@@ -49,7 +52,7 @@ pub(super) struct ReplySource<'a> {
 /// What is known of one key.
 #[derive(Clone, Debug)]
 pub(super) struct KeyTracker {
-    name: Arc<str>,
+    pub(super) name: Arc<str>,
     slot: u16,
     /// The node that had the slot at the last read.
     pub(super) owner: Option<NodeId>,
@@ -63,6 +66,9 @@ pub(super) struct KeyTracker {
     /// The command for its length; `None` unless it had a type with entries at the last read.
     length_command: Option<KeyCommand>,
     pub(super) stream: StreamTracker,
+    /// `None` unless the configuration declares it as a schedule.
+    schedule: Option<ScheduleTracker>,
+    was_seen: bool,
     /// The commands that the owner allows, but not with this key.
     denials: Vec<KeyRefusal>,
     /// Whether the next request tries the permissions for the key, because the owner has not accepted it yet.
@@ -70,7 +76,7 @@ pub(super) struct KeyTracker {
 }
 
 impl KeyTracker {
-    pub(super) fn new(name: &Arc<str>) -> Self {
+    pub(super) fn new(name: &Arc<str>, is_schedule: bool) -> Self {
         Self {
             name: Arc::clone(name),
             slot: compute_slot(name.as_bytes()),
@@ -81,9 +87,19 @@ impl KeyTracker {
             failure: None,
             length_command: None,
             stream: StreamTracker::default(),
+            schedule: is_schedule.then(ScheduleTracker::default),
+            was_seen: false,
             denials: Vec::new(),
             is_on_trial: true,
         }
+    }
+
+    /// Takes over what was seen of the same key before a reload.
+    pub(super) fn continue_from(&mut self, earlier: Self) {
+        self.was_seen = earlier.was_seen;
+        self.length_command = earlier.length_command;
+        self.stream = earlier.stream;
+        self.stream.forget_values();
     }
 
     /// Makes the length due at the owner of the key.
@@ -114,9 +130,14 @@ impl KeyTracker {
     }
 
     /// The reads that are due and allowed; empty if the first one is not allowed, on which the others depend.
-    pub(super) fn list_reads(&self, stage: ReadStage, permissions: &NodePermissions) -> Vec<KeyCall> {
+    pub(super) fn list_reads(
+        &self,
+        stage: ReadStage,
+        permissions: &NodePermissions,
+        server_time: WallTime,
+    ) -> Vec<KeyCall> {
         let mut reads = match stage {
-            ReadStage::Length => self.list_length_reads(),
+            ReadStage::Length => self.list_length_reads(server_time),
             ReadStage::Groups if self.stream.is_paused() => return Vec::new(),
             ReadStage::Groups => self.stream.list_reads(&self.name),
         };
@@ -128,9 +149,20 @@ impl KeyTracker {
         reads
     }
 
-    fn list_length_reads(&self) -> Vec<KeyCall> {
+    fn list_length_reads(&self, server_time: WallTime) -> Vec<KeyCall> {
         let commands = [KeyCommand::Type].into_iter().chain(self.length_command);
-        commands.map(|command| KeyCall::with_key(command, &self.name)).collect()
+        let mut reads = Vec::from_iter(commands.map(|command| KeyCall::with_key(command, &self.name)));
+        if let Some(schedule) = &self.schedule
+            && self.has_jobs()
+        {
+            reads.extend(schedule.list_reads(&self.name, server_time));
+        }
+        reads
+    }
+
+    /// Whether it is a schedule, and was a sorted set at the last read.
+    fn has_jobs(&self) -> bool {
+        self.schedule.is_some() && self.length_command == Some(KeyCommand::SortedSetLength)
     }
 
     fn is_refused(&self, command: KeyCommand, permissions: &NodePermissions) -> bool {
@@ -160,8 +192,8 @@ impl KeyTracker {
                 self.fail(ReadFailure::ErrorReply(to_public_code(code)));
                 return;
             }
-            (_, ReadStage::Length) => self.add_length(first.text().unwrap_or_default(), replies),
-            (_, ReadStage::Groups) => self.add_groups(first, replies, source),
+            (_, ReadStage::Length) => self.add_length(first.text().unwrap_or_default(), replies, source),
+            (_, ReadStage::Groups) => self.add_groups(first, replies, due.target.node, source),
         };
 
         match next_stage {
@@ -198,13 +230,19 @@ impl KeyTracker {
     }
 
     /// Returns what is read next.
-    fn add_length(&mut self, type_name: &str, replies: &[(KeyCall, Reply)]) -> Option<ReadStage> {
+    fn add_length(
+        &mut self,
+        type_name: &str,
+        replies: &[(KeyCall, Reply)],
+        source: &ReplySource<'_>,
+    ) -> Option<ReadStage> {
         let length_command = KeyCommand::for_length_of(type_name);
         let has_new_type = length_command != self.length_command;
         if has_new_type {
             self.length_command = length_command;
-            self.stream = StreamTracker::default();
+            self.stream.reset(source.view.polled_at);
         }
+        self.was_seen |= type_name != NO_TYPE;
 
         let length_reply = replies.iter().find(|(call, _)| Some(call.command) == length_command);
         let length = length_reply.and_then(|(_, reply)| reply.unsigned());
@@ -215,8 +253,14 @@ impl KeyTracker {
             Some(_) => KeyContents::Collection { length },
         };
 
+        let counts_jobs = self.has_jobs() && !self.is_refused(KeyCommand::OverdueJobs, source.permissions);
+        let mut lacks_jobs = false;
+        if let Some(schedule) = &mut self.schedule {
+            lacks_jobs = schedule.add_replies(replies);
+        }
+
         match length_command {
-            Some(_) if has_new_type => Some(ReadStage::Length),
+            Some(_) if has_new_type || (counts_jobs && lacks_jobs) => Some(ReadStage::Length),
             Some(KeyCommand::StreamLength) => Some(ReadStage::Groups),
             _ => None,
         }
@@ -227,13 +271,32 @@ impl KeyTracker {
         &mut self,
         list: &Reply,
         replies: &[(KeyCall, Reply)],
+        node: NodeId,
         source: &ReplySource<'_>,
     ) -> Option<ReadStage> {
         if self.stream.is_paused() {
             return None;
         }
 
-        let lacks_age = self.stream.add_list(list, replies, source.view.polled_at, source.server_time);
+        let length_reply = replies.iter().find(|(call, _)| call.command == KeyCommand::StreamLength);
+        let length = length_reply.and_then(|(_, reply)| reply.unsigned());
+        let earlier_length = match self.contents {
+            KeyContents::Stream { length, .. } => length.unwrap_or(0),
+            _ => 0,
+        };
+        self.contents = KeyContents::Stream { length, groups: StreamGroups::Unknown };
+
+        let has_feature = |feature| source.view.member(node).and_then(|member| member.has_feature(feature));
+        let stream = StreamState {
+            // The server may have deleted entries between the list and the second length.
+            length: length.map(|length| length.max(earlier_length)),
+            has_removed_in_lag: has_feature(Feature::LagWithoutRemovedEntries) == Some(false),
+            corrects_lag: has_feature(Feature::SkippedEntriesCountAsRead) == Some(true),
+            polled_at: source.view.polled_at,
+            server_time: source.server_time,
+        };
+
+        let lacks_age = self.stream.add_list(list, replies, &stream);
         let can_read_age = !self.is_refused(KeyCommand::OldestPending, source.permissions);
         (lacks_age && can_read_age).then_some(ReadStage::Groups)
     }
@@ -256,9 +319,11 @@ impl KeyTracker {
     /// What is known of the key now. `permissions` are those of its owner.
     pub(super) fn summarize(&mut self, permissions: Option<&NodePermissions>) -> WatchedKey {
         let mut contents = self.contents.clone();
-        if let KeyContents::Stream { groups, .. } = &mut contents {
+        if let KeyContents::Stream { length, groups } = &mut contents {
             groups.clone_from(&self.stream.groups);
+            limit_lags(groups, length.unwrap_or(u64::MAX));
         }
+        let overdue = self.find_overdue_jobs();
 
         let mut refusals = self.denials.clone();
         if let Some(permissions) = permissions {
@@ -266,16 +331,36 @@ impl KeyTracker {
             refusals.extend(commands.filter_map(|command| permissions.find_refusal(command)).cloned());
         }
 
-        let is_unread = matches!(
-            contents,
-            KeyContents::Unknown
-                | KeyContents::Collection { length: None }
-                | KeyContents::Stream { length: None, .. }
-                | KeyContents::Stream { groups: StreamGroups::Unknown, .. }
-        );
+        let is_unread = (self.has_jobs() && overdue.is_none())
+            || matches!(
+                contents,
+                KeyContents::Unknown
+                    | KeyContents::Collection { length: None }
+                    | KeyContents::Stream { length: None, .. }
+                    | KeyContents::Stream { groups: StreamGroups::Unknown, .. }
+            );
         let is_explained = refusals.iter().any(|refusal| self.is_missing_without(refusal.command));
         self.failure = (is_unread && !is_explained).then_some(self.failure.unwrap_or(ReadFailure::Late));
-        WatchedKey { name: Arc::clone(&self.name), contents, refusals, failure: self.failure }
+        WatchedKey {
+            name: Arc::clone(&self.name),
+            contents,
+            refusals,
+            failure: self.failure,
+            was_seen: self.was_seen,
+            is_schedule: self.schedule.is_some(),
+            overdue,
+            gone_groups: self.stream.gone_groups.clone(),
+        }
+    }
+
+    /// A schedule that does not exist has no overdue job.
+    fn find_overdue_jobs(&self) -> Option<OverdueJobs> {
+        let schedule = self.schedule.as_ref()?;
+        match self.contents {
+            KeyContents::Missing => Some(OverdueJobs::default()),
+            KeyContents::Collection { .. } if self.has_jobs() => schedule.overdue,
+            _ => None,
+        }
     }
 
     /// Whether the reads of this key have the command.
@@ -285,12 +370,22 @@ impl KeyTracker {
             KeyCommand::StreamGroups | KeyCommand::OldestPending => {
                 self.length_command == Some(KeyCommand::StreamLength)
             }
+            KeyCommand::OverdueJobs => self.has_jobs(),
             _ => self.length_command == Some(command),
         }
     }
 
-    /// Whether a refusal of the command leaves the length or the groups unknown.
+    /// Whether a refusal of the command leaves the length, the groups or the overdue jobs unknown.
     fn is_missing_without(&self, command: KeyCommand) -> bool {
-        matches!(command, KeyCommand::Type | KeyCommand::StreamGroups) || self.length_command == Some(command)
+        matches!(command, KeyCommand::Type | KeyCommand::StreamGroups | KeyCommand::OverdueJobs)
+            || self.length_command == Some(command)
+    }
+}
+
+/// Keeps each lag within the length, which may have been read at another moment.
+fn limit_lags(groups: &mut StreamGroups, length: u64) {
+    let StreamGroups::Listed { exported, .. } = groups else { return };
+    for group in exported {
+        group.lag = group.lag.map(|lag| lag.min(length));
     }
 }

@@ -14,9 +14,14 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::time::{MonotonicTime, WallTime};
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
 use rce_cluster::model::watched_keys::{MAX_CLUSTER_GROUPS, ReadFailure, WatchedKey};
+
+/// What the polls before a reload have seen of the watched keys, by their names.
+#[derive(Clone, Debug, Default)]
+pub struct KeyHistories(BTreeMap<Arc<str>, KeyTracker>);
 
 /// The reads of the watched keys of one cluster.
 #[derive(Debug)]
@@ -36,9 +41,18 @@ pub struct ReadPlan {
 }
 
 impl ReadPlan {
-    pub fn new(names: &[Arc<str>]) -> Self {
+    pub fn new(settings: &ServiceSettings, KeyHistories(mut histories): KeyHistories) -> Self {
+        let mut keys = Vec::with_capacity(settings.watched_keys.len());
+        for name in &settings.watched_keys {
+            let mut key = KeyTracker::new(name, settings.watched_schedules.contains(name));
+            if let Some(earlier) = histories.remove(name) {
+                key.continue_from(earlier);
+            }
+            keys.push(key);
+        }
+
         Self {
-            keys: names.iter().map(KeyTracker::new).collect(),
+            keys,
             permissions: BTreeMap::new(),
             queues: BTreeMap::new(),
             running: BTreeMap::new(),
@@ -46,6 +60,11 @@ impl ReadPlan {
             unreliable_nodes: BTreeSet::new(),
             last_retried: 0,
         }
+    }
+
+    /// What the next plan of the cluster continues with.
+    pub fn into_histories(self) -> KeyHistories {
+        KeyHistories(self.keys.into_iter().map(|key| (Arc::clone(&key.name), key)).collect())
     }
 
     pub fn has_keys(&self) -> bool {
@@ -107,7 +126,7 @@ impl ReadPlan {
     }
 
     /// The next request to an idle node; `None` if it has nothing left to read.
-    pub fn take_request(&mut self, node: &Member) -> Option<Vec<KeyCall>> {
+    pub fn take_request(&mut self, node: &Member, server_time: WallTime) -> Option<Vec<KeyCall>> {
         let mut queue = self.queues.remove(&node.id)?;
         queue.sort_by_key(|index| {
             let key = &self.keys[*index];
@@ -115,7 +134,7 @@ impl ReadPlan {
         });
 
         while !queue.is_empty() {
-            let mut request = self.fill_request(node, &mut queue)?;
+            let mut request = self.fill_request(node, &mut queue, server_time)?;
             if request.parts.is_empty() {
                 continue;
             }
@@ -131,7 +150,12 @@ impl ReadPlan {
     }
 
     /// Moves keys from the front of the queue into a request.
-    fn fill_request(&mut self, node: &Member, queue: &mut Vec<usize>) -> Option<KeyRequest> {
+    fn fill_request(
+        &mut self,
+        node: &Member,
+        queue: &mut Vec<usize>,
+        server_time: WallTime,
+    ) -> Option<KeyRequest> {
         let stage = self.keys[*queue.first()?].due?.stage;
         let permissions = self.permissions.entry(node.id).or_default();
         let mut request =
@@ -139,7 +163,7 @@ impl ReadPlan {
 
         let mut waiting = std::mem::take(queue).into_iter();
         for index in waiting.by_ref() {
-            match request.offer(index, &self.keys[index], permissions) {
+            match request.offer(index, &self.keys[index], permissions, server_time) {
                 Admission::Added => {}
                 Admission::Skipped => self.keys[index].skip_read(),
                 Admission::Postponed => queue.push(index),

@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::group_history::{GroupHistory, StreamState};
 use rce_cluster::model::reply::Reply;
-use rce_cluster::model::time::{MonotonicTime, WallTime};
+use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyArguments, KeyCall, KeyCommand};
-use rce_cluster::model::watched_keys::{MAX_GROUPS, StreamGroups};
+use rce_cluster::model::watched_keys::{GoneGroup, LOSS_NOTE_SECONDS, MAX_GROUPS, StreamGroups};
 use rce_cluster::parse::{parse_pending_age, parse_stream_groups};
 
 /// Time for which the groups of a stream are not listed after they were too many.
@@ -21,13 +22,18 @@ const SHORT_PAUSE: Duration = Duration::from_secs(600);
 /// Failed requests in a row after which the groups of a stream get a pause.
 const MAX_FAILURES: u32 = 2;
 
+/// Gone groups of a stream that are remembered even if it had fewer groups before.
+const MIN_GONE_GROUPS: usize = 10;
+
 /// What is known of the groups of one stream.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StreamTracker {
     /// The result of the last read.
     pub(super) groups: StreamGroups,
-    /// The names of the exported groups in the last list.
-    names: Vec<Arc<str>>,
+    /// The exported groups of the last list, by their names.
+    histories: BTreeMap<Arc<str>, GroupHistory>,
+    /// The newest first.
+    pub(super) gone_groups: Vec<GoneGroup>,
     /// The number of all groups in the last list; `None` during a pause.
     pub(super) count: Option<usize>,
     /// The requests in a row that had this stream and have failed.
@@ -38,6 +44,7 @@ pub(super) struct StreamTracker {
 impl StreamTracker {
     pub(super) fn start_poll(&mut self, now: MonotonicTime) {
         self.paused_until.take_if(|until| *until <= now);
+        self.gone_groups.retain(|group| now.seconds_since(group.since) < LOSS_NOTE_SECONDS);
     }
 
     /// Whether its groups are not listed.
@@ -45,10 +52,14 @@ impl StreamTracker {
         self.paused_until.is_some()
     }
 
-    /// The calls that list the groups, and read the oldest pending entry of each.
+    /// The calls that list the groups, and read the oldest pending entry of each. The length is read again, because only that of
+    /// the same moment can be compared with a lag.
     pub(super) fn list_reads(&self, key: &Arc<str>) -> Vec<KeyCall> {
-        let mut reads = vec![KeyCall::with_key(KeyCommand::StreamGroups, key)];
-        for group in &self.names {
+        let mut reads = vec![
+            KeyCall::with_key(KeyCommand::StreamGroups, key),
+            KeyCall::with_key(KeyCommand::StreamLength, key),
+        ];
+        for group in self.histories.keys() {
             let arguments = KeyArguments::OldestPending { key: Arc::clone(key), group: Arc::clone(group) };
             reads.push(KeyCall { command: KeyCommand::OldestPending, arguments });
         }
@@ -66,13 +77,12 @@ impl StreamTracker {
         &mut self,
         list: &Reply,
         replies: &[(KeyCall, Reply)],
-        now: MonotonicTime,
-        server_time: WallTime,
+        stream: &StreamState,
     ) -> bool {
         self.failures = 0;
         self.groups = parse_stream_groups(list);
         if self.groups == StreamGroups::TooMany {
-            self.pause(StreamGroups::TooMany, now.plus(LONG_PAUSE));
+            self.pause(StreamGroups::TooMany, stream.polled_at.plus(LONG_PAUSE));
         }
         let StreamGroups::Listed { count, exported } = &mut self.groups else { return false };
 
@@ -83,17 +93,54 @@ impl StreamTracker {
             }
         }
 
+        let max_gone = self.histories.len();
+        let mut unlisted = std::mem::take(&mut self.histories);
         let mut lacks_age = false;
         for group in exported.iter_mut() {
             match oldest_entries.get(&*group.name) {
-                Some(reply) => group.oldest_pending_age = parse_pending_age(reply, server_time),
+                Some(reply) => group.oldest_pending_age = parse_pending_age(reply, stream.server_time),
                 None => lacks_age |= group.oldest_pending_age.is_none(),
             }
+
+            let mut history = unlisted.remove(&group.name).unwrap_or_default();
+            history.update(group, stream);
+            self.histories.insert(Arc::clone(&group.name), history);
         }
 
         self.count = Some(*count);
-        self.names = exported.iter().map(|group| Arc::clone(&group.name)).collect();
+        // Of more groups than are exported, one may only have lost its place to a new one.
+        if *count <= MAX_GROUPS {
+            self.add_gone_groups(unlisted, max_gone, stream.polled_at);
+        }
+        self.gone_groups.retain(|group| !self.histories.contains_key(&group.name));
         lacks_age
+    }
+
+    /// Starts again, because the key was deleted or has another type. All groups have then gone.
+    pub(super) fn reset(&mut self, now: MonotonicTime) {
+        let earlier = std::mem::take(self);
+        let max_gone = earlier.histories.len();
+        self.gone_groups = earlier.gone_groups;
+        self.add_gone_groups(earlier.histories, max_gone, now);
+    }
+
+    /// Keeps the newest `limit` gone groups, so that groups with ever new names need no growing memory.
+    fn add_gone_groups(
+        &mut self,
+        groups: BTreeMap<Arc<str>, GroupHistory>,
+        limit: usize,
+        now: MonotonicTime,
+    ) {
+        if groups.is_empty() {
+            return;
+        }
+
+        let older = std::mem::take(&mut self.gone_groups);
+        for (name, history) in groups {
+            self.gone_groups.push(GoneGroup { name, last_delivered: history.last_delivered, since: now });
+        }
+        self.gone_groups.extend(older);
+        self.gone_groups.truncate(limit.max(MIN_GONE_GROUPS));
     }
 
     /// Records that a request with this stream has failed. Only a request in which it `was_alone` shows that it is the cause.
@@ -121,7 +168,7 @@ impl StreamTracker {
 
     fn pause(&mut self, groups: StreamGroups, until: MonotonicTime) {
         self.groups = groups;
-        self.names = Vec::new();
+        self.histories.clear();
         self.count = None;
         self.paused_until = Some(until);
     }

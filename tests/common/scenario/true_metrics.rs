@@ -60,9 +60,8 @@ impl MetricJudge {
         }
         compare_slots(result);
         compare_evidence(result);
-        for metric in
-            all_metrics().filter(|it| it.kind == MetricKind::Counter && !it.name.starts_with("node_"))
-        {
+        let is_of_cluster = |name: &str| !name.starts_with("node_") && !name.starts_with("stream_");
+        for metric in all_metrics().filter(|it| it.kind == MetricKind::Counter && is_of_cluster(it.name)) {
             let now = read_metric(result, metric.name, None).unwrap();
             assert!(
                 self.counters.insert(metric.name, now) <= Some(now),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups, WatchedKey};
+use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, OverdueJobs, StreamGroups, WatchedKey};
 use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
 use redis_cluster_exporter::metrics::{SampleSource, all_metrics};
 use redis_cluster_exporter::model::address::Address;
@@ -96,10 +96,21 @@ fn build_watched_stream() -> WatchedKey {
         pending: Some(2),
         lag: Some(3),
         oldest_pending_age: Some(4.0),
+        removed_unread: Some(0),
+        ..ConsumerGroup::default()
     };
     let groups = StreamGroups::Listed { count: 1, exported: vec![group] };
     let contents = KeyContents::Stream { length: Some(5), groups };
-    WatchedKey { name: "orders".into(), contents, refusals: Vec::new(), failure: None }
+    WatchedKey {
+        name: "orders".into(),
+        contents,
+        refusals: Vec::new(),
+        failure: None,
+        was_seen: true,
+        is_schedule: true,
+        overdue: Some(OverdueJobs::default()),
+        gone_groups: Vec::new(),
+    }
 }
 
 /// Lets the probe of one replica fail.

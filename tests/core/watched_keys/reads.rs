@@ -1,6 +1,7 @@
 //! How the reads are split into requests, and what a failed request costs.
 
 use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_cluster::model::watched_keys::{ReadFailure, StreamGroups, WatchedKey};
 use rce_trackers::watched_keys::OwnReadCounter;
@@ -119,7 +120,7 @@ fn poll_does_not_wait_for_a_node_whose_reads_have_failed() {
     let expects_replies = |cluster: &mut SimulatedKeys| {
         cluster.start_poll(false);
         let node = cluster.plan.list_idle_nodes()[0];
-        cluster.plan.take_request(cluster.view.member(node).unwrap()).unwrap();
+        cluster.plan.take_request(cluster.view.member(node).unwrap(), WallTime::from_seconds(0.0)).unwrap();
         let is_expected = cluster.plan.expects_replies();
         cluster.plan.add_failure(node, &TIMEOUT, cluster.view.polled_at, &mut OwnReadCounter::default());
         is_expected

@@ -129,7 +129,7 @@ fn every_query_returns_series_from_a_real_cluster() {
     let pair = [0, 1].map(|seed| {
         let seed = cluster.primary(seed);
         Exporter::with_file(&format!(
-            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true, watched_keys: [queue]}}]\n"
+            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true, watched_keys: [queue], watched_schedules: [delayed]}}]\n"
         ))
     });
     for exporter in &pair {

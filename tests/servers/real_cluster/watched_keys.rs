@@ -4,6 +4,7 @@
 mod contents;
 mod own_reads;
 mod permissions;
+mod queues;
 mod topology;
 
 use serde_json::{Value, json};
@@ -43,8 +44,17 @@ fn run_with_config(config: &str, arguments: &[&str]) -> (Option<i32>, String) {
     run(&[arguments, &["--config.file", file.path().to_str().unwrap()]].concat())
 }
 
-/// The notes of `check` about watched keys. The keys must cause no finding.
+/// The notes of `check` about watched keys that lack metrics.
 fn list_notes(config: &str) -> Vec<Value> {
+    const ABOUT_CONTENTS: [&str; 3] =
+        ["watched_keys_never_seen", "stream_groups_at_oldest_entry", "stream_lag_unknown"];
+    let mut notes = list_all_notes(config);
+    notes.retain(|note| !ABOUT_CONTENTS.contains(&note["note"].as_str().unwrap()));
+    notes
+}
+
+/// The notes of `check` about watched keys. The keys must cause no finding.
+fn list_all_notes(config: &str) -> Vec<Value> {
     let (_, text) = run_with_config(config, &["check", "--format", "json", "--poll.interval", "2s"]);
     let report: Value = serde_json::from_str(&text).unwrap();
     let findings = report["clusters"][0]["findings"].as_array().unwrap();

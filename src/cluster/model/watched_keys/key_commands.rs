@@ -1,5 +1,5 @@
-//! The table of commands that the exporter sends only for watched keys. None of them returns a value or an entry, and none takes
-//! longer for a key with more entries.
+//! The table of commands that the exporter sends only for watched keys. None of them returns a value or an entry, and none walks
+//! through the entries of a key.
 
 use std::sync::Arc;
 
@@ -22,6 +22,8 @@ pub enum KeyCommand {
     StreamGroups,
     /// The oldest pending entry of a consumer group.
     OldestPending,
+    /// The jobs of a schedule whose time has passed.
+    OverdueJobs,
     /// Lets the target of a migration run the next command.
     Asking,
     /// Keeps the reads of a connection from making a key look used.
@@ -45,7 +47,7 @@ const fn row(words: &'static [&'static str], name: &'static str, if_refused: &'s
 
 impl KeyCommand {
     /// All commands, in the order of their ACL rules.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Type,
         Self::ListLength,
         Self::SetLength,
@@ -54,6 +56,7 @@ impl KeyCommand {
         Self::StreamLength,
         Self::StreamGroups,
         Self::OldestPending,
+        Self::OverdueJobs,
         Self::Asking,
         Self::NoTouch,
     ];
@@ -71,6 +74,7 @@ impl KeyCommand {
                 row(&["XINFO", "GROUPS"], "xinfo|groups", "the groups of a stream have no metrics")
             }
             Self::OldestPending => row(&["XPENDING"], "xpending", "pending entries have no age"),
+            Self::OverdueJobs => row(&["ZCOUNT"], "zcount", "a schedule has no number of overdue jobs"),
             Self::Asking => row(
                 &["ASKING"],
                 "asking",
@@ -125,6 +129,12 @@ pub enum KeyArguments {
         key: Arc<str>,
         group: Arc<str>,
     },
+    /// The members of a sorted set whose scores are in a range.
+    Scores {
+        key: Arc<str>,
+        min: String,
+        max: String,
+    },
 }
 
 impl KeyCall {
@@ -145,6 +155,7 @@ impl KeyCall {
             KeyArguments::None => {}
             KeyArguments::Key(key) => write(&[key]),
             KeyArguments::OldestPending { key, group } => write(&[key, group, "-", "+", "1"]),
+            KeyArguments::Scores { key, min, max } => write(&[key, min, max]),
         }
     }
 }

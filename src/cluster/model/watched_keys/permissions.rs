@@ -20,11 +20,16 @@ pub const ACL_SUPPORT: [(&str, AclSupport); 3] = [
 ];
 
 impl AclSupport {
-    /// The rules that allow the commands.
-    pub fn list_command_rules(self) -> Vec<String> {
+    /// The rules that allow the commands. Only a cluster that `has_schedules` needs `ZCOUNT`.
+    pub fn list_command_rules(self, has_schedules: bool) -> Vec<String> {
         let mut rules = Vec::new();
         for command in KeyCommand::ALL {
-            if command != KeyCommand::NoTouch || self.has_no_touch {
+            let is_needed = match command {
+                KeyCommand::NoTouch => self.has_no_touch,
+                KeyCommand::OverdueJobs => has_schedules,
+                _ => true,
+            };
+            if is_needed {
                 rules.push(format!("+{}", command.definition().name));
             }
         }

@@ -16,12 +16,18 @@ pub const NOTE_CODES: &[&str] = &[
     "replica_age_unlimited",
     "requests_stopped",
     "seeds_failing",
+    "stream_entries_removed_unread",
+    "stream_groups_at_oldest_entry",
+    "stream_groups_gone",
     "stream_groups_left_out",
     "stream_groups_over_limit",
+    "stream_lag_unknown",
     "watched_keys_denied",
+    "watched_keys_never_seen",
     "watched_keys_not_read",
     "watched_keys_of_other_type",
     "watched_keys_unsupported",
+    "watched_schedules_of_other_type",
     "writes_may_be_paused",
 ];
 

@@ -133,6 +133,7 @@ fn add_cause<'a>(
         "NOSCRIPT" => {
             ("scripts_are_missing", " The node lacks a script, and the clients do not load it again.")
         }
+        "NOGROUP" => ("group_is_missing", " A consumer group or its stream does not exist."),
         "ERR" if calls_functions => return add_missing_functions(context, finding, node),
         "ERR" if rates.unknown_commands * 2.0 > rates.failed_with("ERR") => {
             ("commands_are_unknown", " The server does not have these commands.")

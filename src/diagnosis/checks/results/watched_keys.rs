@@ -67,7 +67,7 @@ fn list_grants(view: &ClusterView, refused: &Refused<'_>) -> Vec<Vec<String>> {
     };
     let keys = refused.keys.iter().filter(|key| key.refusals.iter().any(may_lack_key));
     let key_rules = Vec::from_iter(keys.map(|key| support.format_key_rule(&key.name)));
-    let command_rules = support.list_command_rules();
+    let command_rules = support.list_command_rules(view.watched_keys.iter().any(|key| key.is_schedule));
 
     let is_key_denied = refused.refusals.iter().any(|refusal| refusal.reason == RefusalReason::DeniedKey);
     if is_key_denied || key_rules.is_empty() {
@@ -170,7 +170,7 @@ fn note_cluster_limit(keys: &[WatchedKey]) -> Option<Note> {
 }
 
 /// A note about the `described` keys; `None` if there are none.
-fn build_note(code: &'static str, summary: String, described: &[String]) -> Option<Note> {
+pub(super) fn build_note(code: &'static str, summary: String, described: &[String]) -> Option<Note> {
     if described.is_empty() {
         return None;
     }
@@ -184,7 +184,7 @@ fn build_content(summary: String, described: &[String]) -> Finding {
 }
 
 /// The name of a key in quotes, with escapes for what cannot be seen.
-fn format_name(key: &WatchedKey) -> String {
+pub(super) fn format_name(key: &WatchedKey) -> String {
     format!("{:?}", key.name)
 }
 

@@ -17,6 +17,10 @@ pub(super) fn list_watched_keys() -> Vec<Panel> {
             )
             .series("{{key}}", peak("key", "@key_length"))
             .if_empty("unknown: needs watched_keys"),
+        graph("Overdue jobs by schedule", COUNT)
+            .about("Jobs in `watched_schedules` that were due over a minute ago. They show that nothing moves the due jobs.")
+            .series("{{key}}", peak("key", "@schedule_long_overdue_jobs"))
+            .if_empty("unknown: needs watched_schedules"),
         graph("Unread entries by group", COUNT)
             .about("Entries of a stream that a consumer group has not read yet. Redis 6.2 does not report them.")
             .series(GROUP_LEGEND, peak(GROUP, "@stream_group_lag_entries"))

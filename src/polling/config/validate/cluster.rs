@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
 
-use super::watched_keys::read_watched_keys;
+use super::watched_keys::{add_schedules, read_key_names};
 use crate::config::credentials::is_command_line;
 use crate::config::errors::{Section, Suggestion, suggest};
 use crate::config::raw::RawCluster;
@@ -66,6 +66,10 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
             .cloned(),
     };
 
+    let mut watched_keys = read_key_names(section, "watched_keys", raw.watched_keys);
+    let watched_schedules = read_key_names(section, "watched_schedules", raw.watched_schedules);
+    add_schedules(section, &mut watched_keys, &watched_schedules);
+
     Cluster {
         name,
         credentials,
@@ -84,7 +88,8 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
                 environment: read_label(section, "environment", raw.environment),
             },
             operator: Arc::new(operator),
-            watched_keys: read_watched_keys(section, raw.watched_keys),
+            watched_keys,
+            watched_schedules,
         },
         tls,
         expect: raw.expect.0,

@@ -1,4 +1,4 @@
-//! Validation of the key `watched_keys` of a cluster.
+//! Validation of the keys `watched_keys` and `watched_schedules` of a cluster.
 
 use std::sync::Arc;
 
@@ -7,19 +7,36 @@ use crate::config::key_names::find_syntax_in_name;
 use rce_cluster::model::units::Text;
 use rce_cluster::model::watched_keys::{MAX_KEYS, MAX_NAME_BYTES};
 
-const KEY: &str = "watched_keys";
+/// Adds the schedules to the keys, because their lengths are read, too.
+pub(super) fn add_schedules(section: &mut Section<'_>, keys: &mut Vec<Arc<str>>, schedules: &[Arc<str>]) {
+    for name in schedules {
+        if !keys.contains(name) {
+            keys.push(Arc::clone(name));
+        }
+    }
+
+    if keys.len() > MAX_KEYS {
+        let message =
+            format!("found {} keys together with watched_keys, wanted at most {MAX_KEYS}", keys.len());
+        section.invalid("watched_schedules", message);
+    }
+}
 
 /// Validates the names, and returns each once. `None` is an item that could not be read.
-pub(super) fn read_watched_keys(section: &mut Section<'_>, items: Vec<Option<Text>>) -> Vec<Arc<str>> {
+pub(super) fn read_key_names(
+    section: &mut Section<'_>,
+    setting: &str,
+    items: Vec<Option<Text>>,
+) -> Vec<Arc<str>> {
     if items.len() > MAX_KEYS {
-        section.invalid(KEY, format!("found {} keys, wanted at most {MAX_KEYS}", items.len()));
+        section.invalid(setting, format!("found {} keys, wanted at most {MAX_KEYS}", items.len()));
         return Vec::new();
     }
 
     let mut names = Vec::new();
     for (index, item) in items.into_iter().enumerate() {
         let Some(Text(name)) = item else { continue };
-        let path = format!("{KEY}[{index}]");
+        let path = format!("{setting}[{index}]");
         if name.is_empty() || name.len() > MAX_NAME_BYTES {
             section.invalid(&path, format!("found {} bytes, wanted 1 to {MAX_NAME_BYTES}", name.len()));
         } else if let Some(warning) = find_syntax_in_name(&name) {

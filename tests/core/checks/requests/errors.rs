@@ -18,6 +18,19 @@ fn half_of_the_requests_page_only_if_fewer_succeed() {
 }
 
 #[test]
+fn missing_consumer_group_is_created_again() {
+    let before = usual_and(&[Ok("xreadgroup", 30.0)]);
+
+    let checked = change(&before, &usual_and(&[Failed("xreadgroup", "NOGROUP", 30.0)]));
+
+    assert_eq!(describe(&checked).0, "group_is_missing");
+    assert_eq!(
+        commands(&checked, "requests_failing"),
+        ["redis-cli -h 10.0.0.1 -p 6379 XGROUP CREATE KEY GROUP 0"]
+    );
+}
+
+#[test]
 fn share_and_rate_have_a_minimum() {
     let with_errors = |share: f64, requests: f64| {
         let after = [Ok("get", requests * (1.0 - share)), Failed("get", "WRONGTYPE", requests * share)];

@@ -11,6 +11,7 @@ const SCRIPT: &str = "return 1";
 pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("requests_failing functions_are_missing", |name| flush_functions(name, 3)),
     Scenario("requests_failing no_node_has_functions", |name| flush_functions(name, 1)),
+    Scenario("requests_failing group_is_missing", remove_stream),
     Scenario("requests_failing scripts_are_missing", |name| {
         let stage = Stage::new(name, primaries());
         let hash = stage.cluster.cli(&stage.primary, &["SCRIPT", "LOAD", SCRIPT]);
@@ -25,6 +26,16 @@ fn flush_functions(name: &'static str, primaries_with_library: usize) -> Outcome
         stage.cluster.cli(node, &["FUNCTION", "LOAD", LIBRARY]);
     }
     break_command(stage, &["FCALL", "one", "0"], "FUNCTION FLUSH", LIBRARY)
+}
+
+/// A stream goes, and with it the group of its consumer.
+fn remove_stream(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, primaries());
+    stage.change(&stage.primary, "XGROUP CREATE {06S}events workers 0 MKSTREAM");
+    stage.fill_in(" KEY GROUP 0", " {06S}events workers 0 MKSTREAM");
+
+    let read = ["XREADGROUP", "GROUP", "workers", "first", "STREAMS", "{06S}events", ">"];
+    break_command(stage, &read, "RENAME {06S}events {06S}old", "")
 }
 
 /// Lets a command work, then removes the code that it runs. The reader has that code in a file.
