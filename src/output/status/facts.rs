@@ -13,4 +13,5 @@ pub(super) mod shard_row;
 pub(super) mod shards;
 pub(super) mod text;
 pub(super) mod verdict;
+pub(super) mod watched_keys;
 pub(super) mod words;

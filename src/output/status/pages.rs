@@ -14,3 +14,4 @@ mod shard_load;
 mod shards;
 mod slot_map;
 pub(super) mod start_page;
+mod watched_keys;

@@ -8,3 +8,4 @@ pub(super) mod move_plan;
 pub(super) mod paste;
 pub(super) mod restart_plan;
 pub(super) mod stop_answer;
+mod watched_keys;

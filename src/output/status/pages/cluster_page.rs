@@ -4,7 +4,9 @@ use maud::{Markup, html};
 
 use super::headline::{Headline, render_changes};
 use super::html::{Page, render_badge, render_name, render_time_ago, truncate, verdict_class};
-use super::{events, findings, incidents, migrations, reachability_matrix, shard_load, shards, slot_map};
+use super::{
+    events, findings, incidents, migrations, reachability_matrix, shard_load, shards, slot_map, watched_keys,
+};
 use crate::status::ClusterStatus;
 use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::shards::group_by_shard;
@@ -60,6 +62,7 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
         (incidents::render_section(status))
         (migrations::render_section(result))
         (shard_load::render_section(result, &shards, &api, status.now))
+        (watched_keys::render_section(&result.view))
         (slot_map::render_section(result, &shards))
         (reachability_matrix::render_section(&result.view))
         (shards::render_section(result, &shards))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use itertools::Itertools;
 
 use super::lines::{write_line, write_list};
+use super::watched_keys::list_watched_key_lines;
 use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
 };
@@ -125,6 +126,7 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     write_all_findings(out, result, options)?;
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
+    write_list(out, "watched keys", list_watched_key_lines(view).into_iter())?;
     for note in &result.notes {
         write_note(out, note, view)?;
     }

@@ -142,3 +142,27 @@ fn command_of_the_note_creates_a_gone_group_again() {
     exporter.until("the group is back", |samples| samples.find(PENDING, &[("group", "workers")]).is_some());
     assert_eq!(find_keys(&fetch_notes(&exporter), "stream_groups_gone"), "");
 }
+
+#[test]
+fn page_and_check_show_the_keys_with_their_names_as_text() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(1, 0).boot();
+    let node = cluster.primary(0);
+    let keys = ["<b>\u{1b}[31m", "celery"];
+    fill_stream(&cluster, node, keys[0]);
+
+    let exporter = start_exporter(&cluster, &keys);
+    exporter.until("the group is read", |samples| samples.find(PENDING, &[]).is_some());
+    let page = exporter.get(&format!("/clusters/{CLUSTER}"), "").unwrap().body;
+    let (_, report) = run_with_config(&write_config(node, &keys), &["check", "--poll.interval", "2s"]);
+
+    for text in [&page, &report] {
+        for part in ["30 entries", "group workers: ", "10 pending", "never seen"] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+        assert!(!text.contains('\u{1b}'));
+    }
+    assert!(page.contains("&lt;b&gt;"));
+}
