@@ -1,9 +1,11 @@
-//! Measures what 100 watched keys add to the CPU time of the exporter, on 30 nodes. All programs run at the same time, so other work of
-//! the machine slows them alike.
+//! Measures what 100 watched keys add to the CPU time of the exporter, on 30 nodes, and what the largest allowed configuration costs.
+//! All programs run at the same time, so other work of the machine slows them alike.
 
 use std::process::Command;
 use std::thread::sleep;
 use std::time::Instant;
+
+use rce_cluster::model::watched_keys::{MAX_GROUPS, MAX_KEYS, MAX_NAME_BYTES};
 
 use super::load;
 use crate::common::real_servers::Cluster;
@@ -22,16 +24,26 @@ const FILL_SCRIPT: &str = "local kind = ARGV[1] % 5 \
     end \
     for group = 1, kind == 0 and 2 or 0 do redis.call('XGROUP', 'CREATE', KEYS[1], group, 0) end return 1";
 
-/// Prints the CPU time of a pass without and with the keys, and that of the program in `RCE_OLD_PROGRAM` if it is set.
+/// Creates a stream with `ARGV[1]` groups, each with a pending entry and a name of `ARGV[2]` bytes.
+const GROUPS_SCRIPT: &str = "redis.call('XADD', KEYS[1], '*', 'a', 1) \
+    for i = 1, ARGV[1] do \
+      local group = string.sub(i .. string.rep('g', ARGV[2]), 1, ARGV[2]) \
+      redis.call('XGROUP', 'CREATE', KEYS[1], group, 0) \
+      redis.call('XREADGROUP', 'GROUP', group, 'worker', 'STREAMS', KEYS[1], '>') \
+    end return 1";
+
+/// Prints the peak memory, and the CPU time of a pass without and with the keys, and that of the program in `RCE_OLD_PROGRAM` if it is set.
 pub(crate) fn measure(passes: u32) {
     let cluster = Cluster::of(15, 1).boot();
     let keys = fill_keys(&cluster);
+    let largest = fill_largest_streams(&cluster);
     let _application = load::start_application(&cluster);
     let seeds = [("default".to_owned(), cluster.primary(0).to_owned())];
 
     let mut programs = vec![
         ("no watched keys", exporter::start(&seeds, PACE)),
         ("100 watched keys", exporter::start_with_keys(&seeds, PACE, &keys)),
+        ("the largest configuration", exporter::start_with_keys(&seeds, PACE, &largest)),
     ];
     if let Ok(old) = std::env::var("RCE_OLD_PROGRAM") {
         programs.push(("the old program", exporter::start_command(Command::new(old), &seeds, PACE)));
@@ -42,9 +54,10 @@ pub(crate) fn measure(passes: u32) {
     assert_eq!(text.matches("\nrediscluster_key_length{").count(), KEYS);
 
     let milliseconds = measure_passes(&mut programs, passes);
-    let mut table = Table::new(["30 nodes", "CPU of a pass, ms", "ratio"]);
-    for ((name, _), own) in programs.iter().zip(&milliseconds) {
-        table.row([(*name).to_owned(), figure(*own), format!("{:.2}", own / milliseconds[0])]);
+    let mut table = Table::new(["30 nodes", "CPU of a pass, ms", "ratio", "peak memory, MB"]);
+    for ((name, daemon), own) in programs.iter().zip(&milliseconds) {
+        let ratio = format!("{:.2}", own / milliseconds[0]);
+        table.row([(*name).to_owned(), figure(*own), ratio, figure(daemon.usage().peak_mb)]);
     }
     table.print();
 }
@@ -58,6 +71,21 @@ fn fill_keys(cluster: &Cluster) -> Vec<String> {
         if number % 5 == 0 {
             send(&["XREADGROUP", "GROUP", "1", "worker", "COUNT", "100", "STREAMS", &key, ">"]);
         }
+        keys.push(key);
+    }
+    keys
+}
+
+/// As many streams and groups as are allowed, all with the longest names.
+fn fill_largest_streams(cluster: &Cluster) -> Vec<String> {
+    let groups = MAX_GROUPS.to_string();
+    let name_bytes = MAX_NAME_BYTES.to_string();
+
+    let mut keys = Vec::new();
+    for number in 0..MAX_KEYS {
+        let key = format!("{number:s<MAX_NAME_BYTES$}");
+        let words = ["-c", "EVAL", GROUPS_SCRIPT, "1", &key, &groups, &name_bytes];
+        assert_eq!(cluster.cli(cluster.primary(0), &words), "1");
         keys.push(key);
     }
     keys
