@@ -14,6 +14,7 @@ use std::cmp::Reverse;
 
 use super::check_report::{BOLD, list_verdict_parts};
 use super::paste::{list_paste_verdict_parts, list_refusals};
+use super::watched_keys::list_watched_key_lines;
 use crate::status::facts::open_migrations::{format_migrations, format_running_reshard};
 use crate::status::facts::problems::list_problems;
 use crate::status::facts::seeds::are_seeds_unreachable;
@@ -34,6 +35,9 @@ const MAX_HEALTHY_CLUSTERS: usize = 10;
 
 /// Maximum number of faults of a `nodes.conf` that are listed.
 const MAX_REFUSALS: usize = 5;
+
+/// Maximum number of watched keys that are listed.
+const MAX_WATCHED_KEYS: usize = 5;
 
 impl BriefOptions {
     /// Returns the report on clusters. The worst cluster comes first, and only its most urgent problem has steps.
@@ -78,6 +82,7 @@ fn add_cluster(screen: &mut Screen<'_>, result: &PollResult, has_steps: bool) {
 
     shard_table::add_table(screen, result);
     add_migrations(screen, result);
+    add_watched_keys(screen, result);
     problems::add_problems(screen, result, has_steps);
 
     if !are_seeds_unreachable(result) {
@@ -136,6 +141,19 @@ fn add_migrations(screen: &mut Screen<'_>, result: &PollResult) {
         };
         screen.begin_block();
         screen.add_note(&text);
+    }
+}
+
+fn add_watched_keys(screen: &mut Screen<'_>, result: &PollResult) {
+    let lines = list_watched_key_lines(&result.view, MAX_WATCHED_KEYS);
+    if lines.is_empty() || are_seeds_unreachable(result) {
+        return;
+    }
+
+    screen.begin_block();
+    screen.add_text("", "Watched keys:");
+    for line in lines {
+        screen.add_text("  ", &line);
     }
 }
 

@@ -126,7 +126,7 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     write_all_findings(out, result, options)?;
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
-    write_list(out, "watched keys", list_watched_key_lines(view).into_iter())?;
+    write_list(out, "watched keys", list_watched_key_lines(view, MAX_WATCHED_KEYS).into_iter())?;
     for note in &result.notes {
         write_note(out, note, view)?;
     }
@@ -195,8 +195,11 @@ pub(super) fn list_by_reason<'a>(
 /// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
 const MAX_NOTE_COMMANDS: usize = 1;
 
-/// The same for a note about the whole cluster, whose commands all differ.
-const MAX_CLUSTER_NOTE_COMMANDS: usize = 10;
+/// Maximum number of commands of a note about the whole cluster. They all differ.
+pub(super) const MAX_CLUSTER_NOTE_COMMANDS: usize = 10;
+
+/// Maximum number of watched keys that are listed.
+const MAX_WATCHED_KEYS: usize = 20;
 
 pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> std::fmt::Result {
     let Note { code, content, shell_commands } = note;

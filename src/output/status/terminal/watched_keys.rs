@@ -4,17 +4,14 @@ use crate::status::facts::watched_keys::{describe_further_keys, list_key_rows};
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::control_characters::replace_control_characters;
 
-/// Keys that the report shows, at most.
-const MAX_KEYS: usize = 20;
-
-/// One line for each key, with indented lines for its jobs and groups; empty if no key is watched. No line has a control character.
-pub(super) fn list_watched_key_lines(view: &ClusterView) -> Vec<String> {
+/// One line for each of up to `limit` keys, with indented lines for its jobs and groups. No line has a control character.
+pub(super) fn list_watched_key_lines(view: &ClusterView, limit: usize) -> Vec<String> {
     let mut lines = Vec::new();
-    for row in list_key_rows(&view.watched_keys, MAX_KEYS) {
+    for row in list_key_rows(&view.watched_keys, limit) {
         lines.push(format!("{}: {}", row.name, row.length));
         lines.extend(row.details.iter().map(|line| format!("  {line}")));
     }
-    lines.extend(describe_further_keys(&view.watched_keys, MAX_KEYS));
+    lines.extend(describe_further_keys(&view.watched_keys, limit));
 
     lines.iter().map(|line| replace_control_characters(line).into_owned()).collect()
 }

@@ -156,9 +156,11 @@ fn page_and_check_show_the_keys_with_their_names_as_text() {
     let exporter = start_exporter(&cluster, &keys);
     exporter.until("the group is read", |samples| samples.find(PENDING, &[]).is_some());
     let page = exporter.get(&format!("/clusters/{CLUSTER}"), "").unwrap().body;
-    let (_, report) = run_with_config(&write_config(node, &keys), &["check", "--poll.interval", "2s"]);
+    let config = write_config(node, &keys);
+    let (_, report) = run_with_config(&config, &["check", "--poll.interval", "2s"]);
+    let (_, brief) = run_with_config(&config, &["check", "--poll.interval", "2s", "--format", "brief"]);
 
-    for text in [&page, &report] {
+    for text in [&page, &report, &brief] {
         for part in ["30 entries", "group workers: ", "10 pending", "never seen"] {
             assert!(text.contains(part), "{part}: {text}");
         }

@@ -5,6 +5,7 @@ use super::screen::Screen;
 use crate::status::facts::check_results::{not_applicable_checks, unknown_checks};
 use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::verdict::{Verdict, compute_paste_verdict, compute_verdict, list_majority_checks};
+use crate::status::terminal::check_report::MAX_CLUSTER_NOTE_COMMANDS;
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::{CheckState, Severity};
@@ -46,7 +47,7 @@ fn find_reason(check_result: &CheckResult) -> Option<(&str, &'static str)> {
     }
 }
 
-/// Adds the notes, such as that on a missing permission, each with its first command.
+/// Adds the notes, such as that on a missing permission, with their commands. Of one command for each node, it adds the first.
 pub(super) fn add_notes(screen: &mut Screen<'_>, result: &PollResult) {
     // The only note on a cluster without known nodes has the advice that its problem shows.
     if result.notes.is_empty() || !result.view.failed_seeds.is_empty() {
@@ -58,16 +59,21 @@ pub(super) fn add_notes(screen: &mut Screen<'_>, result: &PollResult) {
     for note in &result.notes {
         screen.add_note(&format!("Note: {}.", note.content.summary.trim_end_matches('.')));
 
-        let Some((first, others)) = note.shell_commands.split_first() else { continue };
-        let command = match first.strip_prefix("# ") {
-            Some(comment) => ShellCommand { line: String::new(), comment: comment.to_owned() },
-            None => ShellCommand { line: result.view.operator.adapt_line(first), comment: String::new() },
-        };
-        screen.add_commands("  ", &[command]);
+        let is_for_cluster = note.content.subject.nodes.is_empty();
+        let limit = if is_for_cluster { MAX_CLUSTER_NOTE_COMMANDS } else { 1 };
+        for line in note.shell_commands.iter().take(limit) {
+            let command = match line.strip_prefix("# ") {
+                Some(comment) => ShellCommand { line: String::new(), comment: comment.to_owned() },
+                None => ShellCommand { line: result.view.operator.adapt_line(line), comment: String::new() },
+            };
+            screen.add_commands("  ", &[command]);
+        }
 
-        if !others.is_empty() {
-            let more = format_count(others.len(), "more command");
-            screen.add_text("  ", &format!("--format json has {more}, one for each node."));
+        let others = note.shell_commands.len().saturating_sub(limit);
+        if others > 0 {
+            let more = format_count(others, "more command");
+            let which = if is_for_cluster { "" } else { ", one for each node" };
+            screen.add_text("  ", &format!("--format json has {more}{which}."));
         }
     }
 }
