@@ -27,7 +27,7 @@ struct FiringCheck<'a> {
     check_result: &'a CheckResult,
     /// The shard is empty for findings that concern no single one.
     by_shard: BTreeMap<&'a str, Vec<&'a Finding>>,
-    /// The shards whose last copy of the keys it guards; an empty name stands for all of them.
+    /// The shards in which the check guards the last copy of the keys. An empty name stands for all shards.
     guarded_shards: BTreeSet<&'a str>,
     /// The nodes of these shards that may have that copy.
     guarded_nodes: BTreeSet<NodeId>,
@@ -42,7 +42,7 @@ pub struct RootCause<'a> {
 }
 
 impl FiringCheck<'_> {
-    /// Whether it explains a finding of `effect` in this shard, and is at least as severe.
+    /// Whether this check explains a finding of `effect` in `effect_shard`, and is at least as severe as `effect`.
     fn explains(
         &self,
         effect: &CheckResult,
@@ -110,14 +110,14 @@ impl<'a> Causes<'a> {
         Self { view, firing, carriers }
     }
 
-    /// Returns the check whose steps come first, if those of a finding must not be followed: the one that explains it, or that
-    /// guards a copy of the keys which one of its steps can delete.
+    /// Returns the check whose steps must come before those of a finding. That is the check that explains the finding, or else a
+    /// check that guards a copy of the keys which a step of the finding can delete.
     pub fn find(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         self.find_explanation(check_result, finding).or_else(|| self.find_withholding(check_result, finding))
     }
 
-    /// Returns the check whose steps are shown in place of those of a finding: the one that explains it, or for which all of its
-    /// steps are withheld.
+    /// Returns the check whose steps are shown in place of those of a finding. That is the check that explains the finding, or
+    /// else a check that guards a copy, if all steps of the finding are withheld.
     #[doc(hidden)]
     pub fn find_replacement(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         self.find_explanation(check_result, finding).or_else(|| {
@@ -128,7 +128,7 @@ impl<'a> Causes<'a> {
         })
     }
 
-    /// Returns the check for which steps of a finding are withheld, if there is one.
+    /// Returns a check that guards a copy which a step of the finding can delete. Such steps are withheld.
     #[doc(hidden)]
     pub fn find_withholding(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         if is_never_withheld(check_result, finding)
@@ -290,7 +290,7 @@ impl<'a> Causes<'a> {
         None
     }
 
-    /// Returns another check than that of a step which guards a copy that the step can delete.
+    /// Returns a check other than `own` that guards a copy which the step can delete.
     fn find_guard_of(&self, step: &MarkedStep, own: &CheckResult) -> Option<&'a CheckResult> {
         let mut others = self.firing.iter().filter(|other| other.check_result.check.code != own.check.code);
         let guard = others.find(|other| step.endangered.iter().any(|id| other.guarded_nodes.contains(id)))?;
@@ -341,8 +341,10 @@ impl<'a> Causes<'a> {
     }
 }
 
-/// Whether the steps of a finding are shown whatever others guard. The steps that protect a copy need votes, so they wait for
-/// those that restore the votes, which save each copy that they endanger. Those of a group leave guarded shards alone.
+/// Whether the steps of a finding are shown even if other checks guard a copy.
+///
+/// Steps that restore the votes are always shown, because the steps that protect a copy need these votes. They save each copy
+/// that they endanger. The steps of a group are always shown, too, because they leave guarded shards alone.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
     finding.guards_last_copy || finding.carries_group || check_result.check.steps.restores_votes
 }

@@ -15,7 +15,7 @@ use rce_cluster::model::shell_quote::quote_for_shell;
 /// Separates a command from what to know about it.
 const COMMENT: &str = "  # ";
 
-/// Stands for a comment that differs between the repetitions of a command.
+/// The placeholder for a comment that differs between the repetitions of a command.
 const REMARK: &str = "REMARK";
 
 /// Who gets the commands.
@@ -27,7 +27,8 @@ pub enum Reader {
     Program,
 }
 
-/// What an operation of `repair` sends unless its step names another command: it changes the cluster.
+/// The Redis command that an operation of `repair` is assumed to send, unless its step names another. It stands for any command
+/// that changes the cluster.
 const CHANGES_CLUSTER: &str = "CLUSTER SETSLOT";
 
 /// The command that writes the settings and the users into the configuration file.
@@ -44,14 +45,14 @@ pub(super) struct Command {
     pub(super) shell: ShellCommand,
     /// The Redis command that it sends. It decides whether the users of a managed service can run it.
     pub(super) sends: Option<String>,
-    /// Whether it is an operation of `repair`.
+    /// Whether the command is an operation of `repair`.
     pub(super) is_repair: bool,
-    /// That operation, unless the reader must fill in its slots or a number.
+    /// The parsed operation of `repair`; `None` if the reader must still fill in its slots or a number.
     pub(super) call: Option<Repair>,
 }
 
 impl Command {
-    /// Whether it can do harm in a state of the cluster that pasted text does not show.
+    /// Whether the command can do harm if the cluster is in a state that pasted text does not show.
     pub(super) fn is_dangerous(&self) -> bool {
         self.is_repair || (is_caution(&self.shell.comment) && self.sends.as_deref() != Some(REWRITE))
     }
@@ -210,7 +211,8 @@ impl CommandWriter<'_> {
         ])
     }
 
-    /// The arguments with their nodes, and with a seed if none of these replies. Also returns whether the operation needs a cluster.
+    /// Fills in the nodes in the arguments of `repair`, and adds a seed if none of these nodes replies. Also returns whether the
+    /// operation needs a cluster.
     fn fill_in_repair(&self, arguments: &[&str], index: usize) -> (String, bool) {
         let mut words = Vec::new();
         let mut has_entry = false;

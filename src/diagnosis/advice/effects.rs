@@ -9,7 +9,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepEffect {
     pub kind: EffectKind,
-    /// The nodes that it saves, reconnects, rescues or changes, or whose files it restores.
+    /// The nodes that the step saves, reconnects, rescues or changes, or whose files it restores.
     pub nodes: Vec<NodeId>,
     /// The primaries whose hold it sets or ends.
     pub holders: Vec<NodeId>,
@@ -36,7 +36,8 @@ pub enum EffectKind {
 }
 
 impl StepEffect {
-    /// Whether the servers show its result. Saves and restores leave no trace there, and a hold that has ended looks like none.
+    /// Whether the servers show the result of the step. Saves and restores leave no trace on the servers, and a hold that has
+    /// ended looks like no hold.
     pub fn is_shown(&self, view: &ClusterView) -> bool {
         match (&self.setting, self.kind) {
             (Some((name, value)), _) => {
@@ -51,7 +52,7 @@ impl StepEffect {
         }
     }
 
-    /// Whether it does all that another one does.
+    /// Whether this step does all that the `other` step does.
     pub fn includes(&self, other: &Self) -> bool {
         (self.kind, &self.setting) == (other.kind, &other.setting)
             && !(other.nodes.is_empty() && other.holders.is_empty())

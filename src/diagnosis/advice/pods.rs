@@ -15,11 +15,12 @@ use rce_cluster::model::shell_quote::quote_for_shell;
 /// The commands that write settings or users to a file, which a new pod does not have.
 const SAVING_COMMANDS: [&str; 2] = [REWRITE, "ACL SAVE"];
 
-/// Ends the step that precedes one for which a server must stay stopped, if the servers run in pods.
+/// The text of a step that keeps a pod from starting, after "Keep NODE". The step precedes any step that needs a stopped server.
 const KEEP_POD_STOPPED: &str = "from starting, but only if it does not run. For that, [give its pod an image that does not \
                                 exist](procedures.md#work-on-pods). Delete the pod when the server is to start.";
 
-/// The argument of `kubectl set image` for that. The pod keeps its address and its name in DNS, on which other pods may wait.
+/// The argument of `kubectl set image` that keeps a pod stopped: an image that does not exist. The pod keeps its address and its
+/// name in DNS, on which other pods may wait.
 const NO_IMAGE: &str = "'*=stopped.invalid/none'";
 
 /// Stands in place of `CONFIG REWRITE` and `ACL SAVE`, if the servers run in pods.

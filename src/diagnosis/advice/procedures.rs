@@ -50,7 +50,7 @@ pub(super) const RESTORE_KEYS: &str = "restore-keys";
 pub(super) struct Procedure {
     /// The anchor of its heading.
     pub(super) name: &'static str,
-    /// Returns the roles and words for its steps.
+    /// Chooses the nodes and words that fill in the steps of the procedure.
     pub(super) assign_roles: fn(&Call<'_>) -> Finding,
 }
 
@@ -97,7 +97,7 @@ impl Procedure {
         PROCEDURES.iter().find(|procedure| procedure.name == name)
     }
 
-    /// What its steps with commands do, with these roles.
+    /// Returns what the commands of this procedure do to the nodes in `roles`.
     pub(super) fn find_effect(&self, call: &Call<'_>, roles: &Finding) -> StepEffect {
         let ids = |role| roles.nodes_with_role(role).to_vec();
         let (kind, nodes, holders) = match self.name {
@@ -253,7 +253,7 @@ impl<'a> Call<'a> {
         Finding::default().with_nodes(role, self.nodes(0))
     }
 
-    /// The nodes of the first argument that can be reached this far.
+    /// The nodes of the first argument whose presence is one of those listed.
     fn nodes_that_are(&self, presence: &[Presence]) -> Vec<&'a Member> {
         let mut nodes = self.nodes(0);
         nodes.retain(|node| presence.contains(&self.view.find_presence(node)));

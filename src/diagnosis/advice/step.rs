@@ -48,7 +48,7 @@ pub struct MarkedStep {
 }
 
 impl MarkedStep {
-    /// The name of what is done by hand in it.
+    /// The name of the action that is done by hand in this step.
     pub fn name_action(&self) -> Option<&'static str> {
         self.action.as_ref().map(|action| action.name)
     }

@@ -25,7 +25,7 @@ const NONE: &str = "NONE";
 /// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
 
-/// Stands for work on a host: who may not stop a server has no access to its host.
+/// The command that stands for work on a host. A user who may not send `SHUTDOWN` has no access to the host either.
 const STOPS_SERVER: &str = "SHUTDOWN";
 
 /// The steps so far, and what they have done.
@@ -351,7 +351,7 @@ impl<'a> StepList<'a> {
         let unsaved = self.finding.nodes_with_role(role::UNSAVED);
         let is_named = matches!(template.endangers, Endangered::Nodes(_));
         let mut nodes = endangered.to_vec();
-        // A step for a whole shard leaves its nodes alone that do not reply. A silent owner keeps the keys of its slots when it
+        // A step for a whole shard does not touch the nodes that do not reply. A silent owner keeps the keys of its slots when it
         // returns, but a stopped one can overwrite a file that it has not loaded.
         let behind = self.finding.nodes_with_role(role::MISSED_DELETION);
         nodes.retain(|node| {

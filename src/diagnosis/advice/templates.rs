@@ -21,7 +21,7 @@ pub(super) struct StepTemplate<'a> {
     /// Its text without the number. Of the call of a procedure, the sentences after the first one.
     pub(super) text: &'a str,
     pub(super) call: Option<CallTemplate<'a>>,
-    /// Whether the word `REASON` ended its text.
+    /// Whether the text of the step ended with the word `REASON`.
     pub(super) takes_reason: bool,
     /// Where it is done, if that needs access to a host.
     pub(super) host: Option<&'a str>,

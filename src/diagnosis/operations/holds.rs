@@ -28,7 +28,8 @@ pub struct SyncSettings {
     pub is_diskless: bool,
     /// `repl-diskless-sync-delay`, in seconds.
     pub delay: u64,
-    /// `repl-diskless-sync-max-replicas`: so many waiting replicas end the delay, unless it is 0. `None` before Redis 7.0.
+    /// `repl-diskless-sync-max-replicas`: the number of waiting replicas that ends the delay early; 0 for never. `None` before
+    /// Redis 7.0.
     pub max_replicas: Option<u64>,
 }
 
@@ -67,7 +68,8 @@ impl SyncSettings {
         Self { is_diskless: true, delay, max_replicas: self.max_replicas.and(Some(0)) }
     }
 
-    /// The settings without a hold. If the delay does not contain them, they are those of most other nodes, or the defaults.
+    /// Returns the settings from before the hold, which are encoded in the digits of its delay. If the delay does not contain
+    /// them, returns the settings of most other nodes, or else the defaults.
     #[must_use]
     pub fn to_released(self, view: &ClusterView) -> Self {
         if !self.is_hold() {
@@ -112,7 +114,7 @@ pub fn find_useless_hold(view: &ClusterView, target: &Target, info: &Info) -> Op
     let member = view.members.iter().find(|member| member.is_up() && member.replies_at() == Some(target));
     let (state, primary) = if info.text("role") == Some("master") {
         let (node, winner) = member.and_then(|node| Some((node, find_winner(view, node)?)))?;
-        // With slots of its own, it stays a primary.
+        // A loser that keeps some slots of its own stays a primary.
         node.slots.difference(&winner.slots).is_empty().then_some(("will become a replica", Some(winner)))?
     } else {
         ("is a replica", member.and_then(|node| find_root(view, node)))

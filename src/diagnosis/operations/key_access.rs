@@ -12,7 +12,7 @@ use rce_cluster::shard::MemoryUse;
 /// The most bytes of keys in one batch.
 pub const BATCH_BYTES: u64 = 1 << 20;
 
-/// The same on a full node. Replies count towards `maxmemory`, so larger batches make it evict keys.
+/// The most bytes of keys in one batch from a full node. Replies count towards `maxmemory`, so larger batches make it evict keys.
 const FULL_NODE_BATCH_BYTES: u64 = 32 << 10;
 
 /// The slots whose keys a node lets a client read: those that it owns or imports, or on a replica those of its primary.

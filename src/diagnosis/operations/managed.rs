@@ -8,7 +8,7 @@ use rce_cluster::model::service::ServiceFacts;
 /// # Errors
 /// The service refuses the command, given by its first words.
 pub fn check_command(facts: &ServiceFacts, command: &str) -> Result<(), Refusal> {
-    // Who may not assign slots may not change the cluster in any other way.
+    // A service that refuses `CLUSTER SETSLOT` is taken to refuse the other changes of the cluster, too.
     let is_refused =
         facts.refuses(command) || (command.starts_with("CLUSTER") && facts.refuses("CLUSTER SETSLOT"));
     if !is_refused {

@@ -34,7 +34,7 @@ pub struct Origin {
     cluster: Option<String>,
     /// The ids of the nodes of its cluster; empty for a server that is in none.
     nodes: Vec<String>,
-    /// Its replication id, and its offset in that history.
+    /// The replication id of the server. `offset` is its position in that history.
     replid: String,
     offset: u64,
     /// The first and the last slot of each range of its shard. A file of version 0.7.0 lacks this field and those below.
@@ -82,7 +82,8 @@ impl Origin {
         Self { server, saved_at_ms: now.0 / 1000, node, ..Self::default() }
     }
 
-    /// Adds what an earlier poll has shown. A node that is ahead is left out: it may have counted a flush that these keys have missed.
+    /// Adds the counters that an earlier poll has shown for the nodes with the same replication id. A node with a higher offset
+    /// is left out: it may have counted a flush that the saved keys have missed.
     pub fn with_counters(mut self, view: &ClusterView) -> Self {
         for member in &view.members {
             if let Some(info) = member.info()
@@ -111,7 +112,8 @@ impl Origin {
         WallTime(self.saved_at_ms.saturating_mul(1000))
     }
 
-    /// Whether a server has all writes that these keys had. Otherwise it has restarted or copied another server since.
+    /// Whether a server has all writes that the saved node had. Otherwise the server has restarted or copied another server
+    /// since.
     pub(crate) fn is_in_history_of(&self, info: &Info) -> bool {
         Histories::from_info(info).measure_missing(&self.replid, self.offset) == Some(0)
     }
@@ -141,8 +143,10 @@ fn count_own_slots(table: &ClusterNodes) -> u32 {
     table.own_row().map_or(0, |row| row.slots.len())
 }
 
-/// Whether the server with this node table belongs to another cluster. One without peers does only if it owns slots and `is_seed`:
-/// as the receiver of a command, it is a new server or one that has lost its `nodes.conf`.
+/// Whether the server with this node table belongs to another cluster.
+///
+/// A server without peers counts as another cluster only if it is a seed and owns slots. If such a server is only the receiver of
+/// a command, it is taken for a new server, or for one that has lost its `nodes.conf`.
 pub fn is_in_other_cluster(view: &ClusterView, table: &ClusterNodes, is_seed: bool) -> bool {
     let is_cluster = has_peers(table) || (is_seed && count_own_slots(table) > 0);
     let is_formed = view.members.len() > 1 || view.owners().next().is_some();

@@ -17,13 +17,16 @@ pub const MIN_GROWTH: u64 = 3;
 /// Bytes of memory that a key needs in addition to its name and its value, at most.
 const KEY_OVERHEAD: u64 = 200;
 
-/// The memory that stays free for the writes of applications: this part of the limit, within these bounds.
+/// The memory that stays free for the writes of applications: the limit divided by this number, but at least `MIN_RESERVED` and
+/// at most `MAX_RESERVED`.
 const RESERVED_PART: u64 = 16;
 const MIN_RESERVED: u64 = 1 << 20;
 const MAX_RESERVED: u64 = 4 << 20;
 
-/// How many of the next keys may be sent at once. `sizes` are those of their names and values. If not even the first one certainly
-/// fits, it is sent alone as long as it fits with `growth`, the factor that earlier keys have shown.
+/// Counts how many of the next keys may be sent at once. `sizes` has the bytes of the name and the value of each key.
+///
+/// If not even the first key certainly fits, that key may still be sent alone. For that, it must fit when its size is multiplied
+/// by `growth`, the factor that earlier keys have shown.
 pub fn count_fitting(memory: MemoryUse, sizes: &[u64], growth: u64) -> usize {
     let Some((limit, room)) = memory.limit.zip(memory.measure_room()) else { return sizes.len() };
     let room = room.saturating_sub((limit / RESERVED_PART).clamp(MIN_RESERVED, MAX_RESERVED));

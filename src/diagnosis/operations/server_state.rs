@@ -8,7 +8,7 @@ use rce_cluster::shard::{FLUSHES, is_loss};
 /// What an operation relies on, in addition to the process of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reliance {
-    /// Nothing else.
+    /// Only the process, which must not restart.
     Process,
     /// Its dataset. The operation changes its role.
     Keys,
@@ -56,7 +56,8 @@ impl ServerState {
         self.measure_growth(before, "evicted_keys")
     }
 
-    /// What has happened to it since an earlier moment, as the words after its name; `None` if nothing that matters.
+    /// Describes what has happened to the server since `before`, such as "has restarted". Returns `None` if nothing has changed
+    /// that the operation relies on.
     pub fn find_change_since(&self, before: &Self, reliance: Reliance) -> Option<String> {
         let differs = |field| self.info.text(field) != before.info.text(field);
         if differs("run_id")
@@ -85,7 +86,10 @@ impl ServerState {
         }
     }
 
-    /// Clients may delete many keys, as those of a queue. So without a flush, a dataset has vanished only if nothing is left.
+    /// Describes the loss of the dataset since `before`; `None` without a loss.
+    ///
+    /// Clients may delete many keys, such as those of a queue. So on a server that reports its flushes, a loss counts here only
+    /// if no key is left.
     fn find_loss_since(&self, before: &Self) -> Option<String> {
         let removed = self.measure_growth(before, "expired_keys") + self.count_evicted_since(before);
         let expected = count_keys(&before.info).saturating_sub(removed);

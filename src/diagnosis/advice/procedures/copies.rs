@@ -41,7 +41,8 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::EMPTIED, emptied)
 }
 
-/// A replica gives out only the keys in the slots of its primary, and a primary gives out none in slots without an owner.
+/// Whether a running node may have keys that it lets no client read. A replica gives out only the keys in the slots of its
+/// primary, and a primary gives out none in slots without an owner.
 fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
     if node.is_primary()
         && let Some(reply) = node.cluster_nodes()
@@ -58,8 +59,10 @@ pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
     call.name_nodes("AWAY").with_nodes(role::SILENT, call.nodes_that_are(&[Silent]))
 }
 
-/// The first argument are the primaries that would get the keys. If it is the only one, they lack their data, so a backup is a source,
-/// too. The second argument are the nodes that another list has saved.
+/// Assigns the roles for restoring keys. The first argument has the primaries that would get the keys. The second argument has
+/// the nodes that another list has saved.
+///
+/// A call without a second argument means that the primaries lack their data, so a backup can be a source, too.
 pub(super) fn restore(call: &Call<'_>) -> Finding {
     let view = call.view;
     let progress = call.progress;
@@ -90,7 +93,7 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
         .with_nodes(role::UNDECIDED, filed.into_iter().chain(copied))
 }
 
-/// Those of the saved nodes for which the list has no other decision.
+/// The saved nodes whose restore is offered: all except those with the role `NOT_RESTORED`.
 fn list_offered<'a>(call: &Call<'a>, saved: &[NodeId]) -> Vec<&'a Member> {
     let nodes = saved.iter().filter_map(|id| call.view.member(*id));
     nodes.filter(|node| !call.has_role(node, role::NOT_RESTORED)).collect()

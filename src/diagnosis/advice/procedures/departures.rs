@@ -9,8 +9,8 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, rank_replicas};
 
-/// The argument are the primaries that may have a hold. `repair release` refuses while a replica with keys waits, so that replica
-/// rejoins instead.
+/// Assigns the roles for giving up a hold. The argument has the primaries that may have a hold. `repair release` refuses while a
+/// replica with keys waits, so that replica rejoins instead.
 pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
     let mut waiting = Vec::new();
     let mut holding = Vec::new();
@@ -36,10 +36,11 @@ pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
         .with_nodes(role::IDLE, idle)
 }
 
-/// The shard of each node gets one new replica. If its shard is not known, the primary with the fewest replicas gets it.
+/// Assigns the roles for replacing nodes. The shard of each node gets one new replica. If its shard is not known, the primary
+/// with the fewest replicas gets it.
 ///
-/// `repair forget` refuses a node that still has replicas. A replica finds the successor of that node as soon as it reaches its peers.
-/// While slots are unassigned there may be no successor, so the best replica becomes a primary.
+/// `repair forget` refuses a node that still has replicas. A replica finds the successor of that node as soon as it reaches its
+/// peers. While slots are unassigned there may be no successor, so the best replica becomes a primary.
 pub(super) fn replace(call: &Call<'_>) -> Finding {
     let view = call.view;
     let gone = call.nodes(0);

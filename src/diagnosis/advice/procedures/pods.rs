@@ -14,7 +14,7 @@ use rce_cluster::shard::Presence;
 /// The namespace and the name of a StatefulSet.
 type StatefulSet<'a> = (&'a str, &'a str);
 
-/// The argument has the nodes that the next step brings back.
+/// Assigns the roles for pods that are missing. The argument has the nodes that the next step brings back.
 pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut nodes = call.nodes(0);
@@ -101,7 +101,8 @@ pub(super) fn can_replace(call: &Call<'_>, node: &Member) -> bool {
     find_successor_in_pod(call.view, node).is_some() && !call.find_running_primaries(node).is_empty()
 }
 
-/// If the shard of a node is not known, its pod goes to the primary with the fewest replicas.
+/// Assigns the roles for attaching the new server in a pod to a primary. If the shard of a node is not known, its pod goes to the
+/// primary with the fewest replicas.
 pub(super) fn attach(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut primaries = Vec::<&Member>::new();

@@ -13,11 +13,12 @@ use rce_cluster::shard::{
     Liveness, Votes, failover_candidates, find_liveness, find_root, find_winner, rank_replicas,
 };
 
-/// What the steps for a dead host state, and those that leave out the election.
+/// The request of a promotion with `--primary-is-gone`, as in the steps for a dead host.
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
 const WITHOUT_ELECTION: Request = Request { skips_election: true, ..Request::PLAIN };
 
-/// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` is what the step itself implies.
+/// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` has the flags that the
+/// step itself implies.
 fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Finding {
     let view = call.view;
     let mut primaries = Vec::new();
@@ -71,7 +72,7 @@ fn can_elect(view: &ClusterView, replica: &Member) -> bool {
     Votes::for_replica(view, replica).has_quorum()
 }
 
-/// The second argument is the primary to replace, if the replica follows another node.
+/// Assigns the roles for promoting replicas. The second argument is the primary to replace, if the replica follows another node.
 pub(super) fn promote(call: &Call<'_>) -> Finding {
     let replicas = call.nodes(0);
     name_promotions(call, &replicas, Request::PLAIN)
@@ -132,7 +133,8 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
         .with_nodes("LONE", lone)
 }
 
-/// The arguments are the replica that may have the keys, and the server outside the cluster that it would copy.
+/// Assigns the roles for taking keys back from a replica. The arguments are the replica that may have the keys, and the server
+/// outside the cluster that it would copy.
 pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
     let view = call.view;
     let (ready, away): (Vec<_>, Vec<_>) =
@@ -149,7 +151,8 @@ pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
         .with_servers(role::EMPTIED, holding)
 }
 
-/// A primary that an earlier step has started keeps its slots if that has worked, so its replicas are left alone.
+/// Assigns the roles for giving up a shard. A primary that an earlier step has started keeps its slots if that has worked, so its
+/// replicas are left alone.
 pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     let view = call.view;
     let live =

@@ -9,7 +9,7 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
 
-/// The argument are the nodes that the next step starts, reconnects or promotes.
+/// Assigns the roles for repairing a disk. The argument has the nodes that the next step starts, reconnects or promotes.
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let view = call.view;
     let changed = call.nodes(0);
@@ -57,7 +57,7 @@ pub(super) fn bring_back(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, cut_off)
 }
 
-/// A node is rescued if it may have keys that no other node has.
+/// Assigns the roles for nodes that return. A node is rescued if it may have keys that no other node has.
 pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     let (renewed, mut joining): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
@@ -91,8 +91,8 @@ fn needs_hold(call: &Call<'_>, node: &Member) -> bool {
     !call.has_role(node, role::MISSED_DELETION) && !call.has_role(node, role::SAVED_IN_DOUBT)
 }
 
-/// The arguments are the nodes without slots of their own, the silent owners, the losers of split brains, and the checks whose
-/// steps come in between.
+/// Assigns the roles for the rejoin of several nodes. The four arguments are the nodes without slots of their own, the silent
+/// owners, the losers of split brains, and the checks whose steps come in between.
 pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
     let view = call.view;
     let single = rejoin(call);
@@ -145,7 +145,8 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         .with_nodes(role::HOLDING, holding)
 }
 
-/// The arguments are the nodes that may have the keys, best first, and the primary that lacks them.
+/// Assigns the roles for keeping the last copy of some keys. The arguments are the nodes that may have the keys, best first, and
+/// the primary that lacks them.
 pub(super) fn keep_last_copy(call: &Call<'_>) -> Finding {
     let emptied = call.nodes(1);
     let cut_off = emptied.iter().copied().filter(|node| call.view.find_presence(node) == CutOff);

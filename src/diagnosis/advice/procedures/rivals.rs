@@ -6,7 +6,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{find_root, list_replicas};
 
-/// The argument are stopped primaries. Those without a rival need no choice.
+/// Assigns the roles for the choice between two copies. The argument has the stopped primaries. A primary needs a choice only if
+/// one of its replicas has the role `RIVAL`.
 pub(super) fn choose_copy(call: &Call<'_>) -> Finding {
     let view = call.view;
     let primaries = call.nodes(0);

@@ -6,7 +6,8 @@ use super::Call;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 
-/// The arguments are the setting, its value or one for each node, and the nodes.
+/// Assigns the roles for changing a setting. The three arguments are the setting, the values, and the nodes. There is one value
+/// for all nodes, or one for each node.
 pub(super) fn change_setting(call: &Call<'_>) -> Finding {
     let all_values = call.words(1);
     let mut nodes = Vec::new();
@@ -44,7 +45,7 @@ pub(super) fn change_setting(call: &Call<'_>) -> Finding {
         .with_nodes("ENTRY", entry)
 }
 
-/// The argument can also be a server that is in no cluster.
+/// Assigns the roles for holding back full syncs. The argument has primaries, or servers that are in no cluster.
 pub(super) fn hold_back_syncs(call: &Call<'_>) -> Finding {
     match call.servers(0) {
         [] => Finding::default().with_nodes(role::HOLDING, list_primaries(call)),
@@ -59,7 +60,8 @@ fn list_primaries<'a>(call: &Call<'a>) -> Vec<&'a Member> {
     nodes.into_iter().sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id).collect()
 }
 
-/// The second argument are the nodes whose keys the hold protects, one for each primary.
+/// Assigns the roles for allowing full syncs again. The first argument has the primaries with a hold. The second argument has the
+/// nodes whose keys the holds protect, one for each primary.
 pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
     let mut idle = list_primaries(call);
     let rescued = if idle.is_empty() { Vec::new() } else { call.nodes(1) };

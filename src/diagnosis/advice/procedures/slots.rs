@@ -7,7 +7,8 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, is_absent};
 
-/// The argument are the absent nodes. An owner that is down has a finding of its own, which decides whether it is started or replaced.
+/// Assigns the roles for the wait for absent nodes. The argument has the absent nodes. An owner that is down has a finding of its
+/// own, which decides whether it is started or replaced.
 pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
     let (waiting, others): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| node.is_loading() || (node.owns_slots() && !node.is_up()));
@@ -25,12 +26,13 @@ pub(super) fn wait_before_rebalance(call: &Call<'_>) -> Finding {
     Finding::default().with_nodes(role::ABSENT, absent)
 }
 
-/// The arguments are the owner of the slots, and the primary that gets them.
+/// Assigns the roles for closing open slots. The arguments are the owner of the slots, and the primary that gets them.
 pub(super) fn close_slots(call: &Call<'_>) -> Finding {
     call.name_nodes(role::OWNER).with_nodes(role::TARGET, call.nodes(1))
 }
 
-/// The arguments are the node that has orphaned keys, and the slots in which they can be.
+/// Assigns the roles for moving orphaned keys. The arguments are the node that has orphaned keys, and the slots in which they can
+/// be.
 pub(super) fn move_orphans(call: &Call<'_>) -> Finding {
     let view = call.view;
     let slots = call.words(1).first().and_then(|word| parse_slots(word).ok()).unwrap_or_default();

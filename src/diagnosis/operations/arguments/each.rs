@@ -13,7 +13,7 @@ const SEPARATOR: &str = ",";
 const MAX_CALLS: usize = 1000;
 
 impl Repair {
-    /// The calls that it stands for: itself, unless it has `--each`.
+    /// Splits a call with `--each` into its single calls. A call without that flag is returned alone.
     pub fn split(&self) -> Result<Vec<Self>, String> {
         if !self.each {
             return Ok(vec![self.clone()]);
@@ -76,7 +76,7 @@ impl Repair {
         Some(Self { each: true, ..first.with_varying(columns) })
     }
 
-    /// Whether one call can stand for both.
+    /// Whether one call with `--each` can stand for this call and `other`.
     pub(crate) fn can_join(&self, other: &Self) -> bool {
         let values = [self, other].map(|call| call.operation.list_varying()).concat();
         !values.is_empty()
@@ -99,7 +99,7 @@ impl Repair {
         self.operation.list_varying().into_iter().next().unwrap_or_default()
     }
 
-    /// A single call with other nodes and files. Those for which no value is left are empty.
+    /// Returns a single call in which `values` replace the nodes and files. An argument for which no value is left becomes empty.
     fn with_varying(&self, values: impl IntoIterator<Item = String>) -> Self {
         let mut call = Self { each: false, ..self.clone() };
         let mut values = values.into_iter();
@@ -115,7 +115,8 @@ impl Repair {
 }
 
 impl Operation {
-    /// The arguments that can be lists: nodes or a source, and the file that is written. None if `--each` does not apply.
+    /// The arguments that can be lists under `--each`: the nodes or the source, and the file that is written. Both are empty for
+    /// an operation that does not take `--each`.
     fn borrow_varying(&mut self) -> (Vec<&mut String>, Option<&mut PathBuf>) {
         match self {
             Self::Save(it) => (vec![&mut it.node], it.file.as_mut()),

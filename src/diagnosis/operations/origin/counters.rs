@@ -25,9 +25,9 @@ pub(super) struct Counters {
     /// All its commands. A lower number shows that the counters were reset.
     pub(super) commands: u64,
     pub(super) flushes: u64,
-    /// Version 0.8.0 reads it.
+    /// The calls of the commands in `ASSIGNMENTS`. The field is kept because version 0.8.0 reads it.
     assignments: u64,
-    /// Version 0.9.0 reads it.
+    /// The value of `evicted_keys`. The field is kept because version 0.9.0 reads it.
     evictions: u64,
     /// The keys that it has loaded at its start, or in its last full sync.
     pub(super) loaded_keys: u64,

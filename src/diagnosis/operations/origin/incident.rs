@@ -13,7 +13,7 @@ use rce_cluster::model::time::WallTime;
 /// The seconds after which an incident counts as ended, although no `rejoin` has ended it.
 const LONGEST_INCIDENT: f64 = 24.0 * 3600.0;
 
-/// The seconds after the end of an incident in which a new hold is taken for a repetition of its steps.
+/// The seconds after the end of an incident in which a new hold counts as a repetition of its steps, and not as a new incident.
 const LONGEST_REPETITION: f64 = 600.0;
 
 /// How a node took part in its shard when it was saved.
@@ -79,7 +79,7 @@ impl IncidentEnd {
 }
 
 impl Origin {
-    /// The member whose keys these are.
+    /// The member from which the keys were saved.
     pub fn find_node<'a>(&self, view: &'a ClusterView) -> Option<&'a Member> {
         if self.node.is_empty() {
             let has_address =
@@ -106,7 +106,7 @@ impl Origin {
             return true;
         }
 
-        // The primary had the same keys then.
+        // The node had a working link at the save, so its primary had the same keys.
         if self.was_linked && !self.circumstances.had_dead_link {
             return true;
         }

@@ -14,7 +14,7 @@ use rce_cluster::shard::{count_keys_at_start, has_imported_keys, has_started_wit
 /// Fewer keys are no such event, because keys expire, move to other shards, and are deleted by clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
-    /// It has counted a flush that it had not counted at the save.
+    /// The node has counted a flush since the save.
     Flush,
     /// It has restarted, and no file had its dataset.
     EmptyStart,
@@ -62,7 +62,8 @@ impl Origin {
             return false;
         }
 
-        // A primary takes a new replication id when its first replica connects, so another id alone is no other dataset.
+        // A primary takes a new replication id when its first replica connects. So a different id alone does not prove a
+        // different dataset.
         let Some(info) = owner.info() else { return false };
         self.is_in_history_of(info) || info.unsigned("total_net_repl_input_bytes") == Some(0)
     }

@@ -16,7 +16,8 @@ pub fn has_returned(view: &ClusterView, node: &Member) -> bool {
 
 /// The absent nodes that may need the hold of a server. `named` are the nodes of the call.
 ///
-/// If no named node has returned to this hold, it was set for another node. Each former primary may then be that node.
+/// If no named node has returned as a replica of that server, its hold was set for another node. Any former primary may be that
+/// node.
 pub fn list_awaited_nodes<'a>(view: &'a ClusterView, named: &[NodeId], holder: &Target) -> Vec<&'a Member> {
     let has_its_node = named.iter().filter_map(|id| view.member(*id)).any(|node| {
         has_returned(view, node) && !node.is_primary() && list_possible_holders(view, node).contains(holder)

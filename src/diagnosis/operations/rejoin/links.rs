@@ -10,7 +10,8 @@ const AGE_TOLERANCE: u64 = 1;
 /// A full sync that is older than so many seconds belongs to another incident.
 const LONGEST_INCIDENT: u64 = 24 * 3600;
 
-/// The same if the primary has a hold, which would have stopped any later sync.
+/// The age in seconds above which a full sync belongs to another incident, if the primary has a hold. The hold would have stopped
+/// any later sync.
 const LONGEST_TIME_TO_HOLD: u64 = 3600;
 
 /// The replication link of a replica.
@@ -30,7 +31,8 @@ impl ReplicaLink {
         let address = find_field(of_replica, "laddr")?;
         let own_line = of_primary.lines().find(|line| find_field(line, "addr") == Some(address));
 
-        // Behind a NAT, the primary sees another address. The youngest connection then never makes a partial sync look like a full one.
+        // Behind a NAT, the primary sees another address. The age of its youngest connection is used then, because that never
+        // makes a partial sync look like a full one.
         let connection_age = match own_line {
             Some(line) => read_age(line),
             None => of_primary.lines().filter_map(read_age).min(),
@@ -60,7 +62,7 @@ pub enum Protection {
     None,
     /// Its primary had a hold, but the node had a link already.
     LinkedAtHold,
-    /// It had not synced yet, and it waited at a hold or had nothing to lose.
+    /// The node had not synced yet. It waited at a hold, or had nothing to lose.
     Complete,
 }
 

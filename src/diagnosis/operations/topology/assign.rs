@@ -32,7 +32,7 @@ pub struct Request {
 /// Where the keys of a primary are, in all its databases.
 #[derive(Clone, Debug, Default)]
 pub struct KeyPlaces {
-    /// The slots in which it shows keys. Those that it owns in the tables of most nodes may be missing.
+    /// The slots in which the primary shows keys. The slots that it owns in the tables of most nodes may be missing here.
     pub slots: SlotSet,
     /// Number of keys that it shows in no slot. Redis 8.4 and later hide the keys of slots that a node does not own.
     pub hidden: u64,
@@ -41,7 +41,7 @@ pub struct KeyPlaces {
 /// The [`KeyPlaces`] of the primaries that reply.
 pub type Census = BTreeMap<NodeId, KeyPlaces>;
 
-/// Decides how to assign slots. The terms are the new owner.
+/// Decides how to assign slots. The `terms` of the plan name the new owner.
 pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decision<NodeId> {
     let slots = find_wanted_slots(view, request)?;
     let heir = choose_heir(view, request, &slots, census)?;
@@ -132,7 +132,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
 
     for owner in view.owners().filter(|it| Some(it.id) != request.to && !it.slots.is_disjoint(&request.slots))
     {
-        // The other nodes know that it was replaced, and have no owner for the slots that it still claims.
+        // The other nodes know that this owner was replaced. They list no owner for the slots that it still claims.
         if would_take_unassigned_slots(view, owner)
             && request.slots.difference(&view.coverage.unassigned).is_empty()
         {
@@ -169,7 +169,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
     Ok(wanted)
 }
 
-/// Whether the node of `--to` has these slots already, with a higher epoch than a primary that is cut off and still claims them.
+/// Whether `claimant` has lost these slots to the node of `--to`: that node has all of them already, and has a higher epoch.
 fn has_lost_to_heir(view: &ClusterView, request: &Request, claimant: &Member, slots: &SlotSet) -> bool {
     let Some(heir) = request.to.and_then(|id| view.member(id)) else { return false };
     heir.config_epoch > claimant.config_epoch && slots.difference(&heir.slots).is_empty()
@@ -204,7 +204,8 @@ fn choose_heir(
         }
     }
 
-    // The slots of hidden keys are not known. They count against a node only if that node has no keys itself.
+    // The slots of hidden keys are not known. So the hidden keys of other nodes are an obstacle only if the node of `--to` has no
+    // keys itself.
     let has_keys = |id| showing.iter().chain(&hiding).any(|member| member.id == id);
     if !has_begun && !request.to.is_some_and(has_keys) {
         require_no_stray_replica(view)?;
@@ -236,7 +237,8 @@ fn choose_heir(
     Err(Stop::Refuse(refusal))
 }
 
-/// The replicas that have keys in a shard with neither slots nor a primary that replies. No other node gets slots while there are some.
+/// The replicas that have keys in a shard with neither slots nor a primary that replies. While such a replica exists, no other
+/// node gets slots.
 pub(crate) fn list_stray_replicas(view: &ClusterView) -> Vec<&Member> {
     let is_stray = |replica: &&Member| {
         !replica.is_primary()
@@ -253,7 +255,8 @@ fn require_no_stray_replica(view: &ClusterView) -> Result<(), Stop> {
     )))
 }
 
-/// The direct and indirect replicas that may have the keys of an owner. Its slots go to no other shard while there are some.
+/// The direct and indirect replicas that may have the keys of an owner. While such a replica exists, the slots of the owner go to
+/// no other shard.
 pub(crate) fn list_replicas_with_keys<'a>(view: &'a ClusterView, owner: &Member) -> Vec<&'a Member> {
     let may_have_keys =
         |replica: &&Member| replica.keys().is_some_and(|keys| keys > 0) || replica.is_loading();

@@ -33,7 +33,7 @@ impl Server {
         self.rows.iter().find(|row| row.id == id)
     }
 
-    /// Whether it lists another server as healthy and connected. A link to a silent old address looks connected, too.
+    /// Whether this server lists another server as healthy and connected. A link to a silent old address looks connected, too.
     pub(crate) fn reaches(&self, other: &Self) -> bool {
         let is_current = |row: &NodeRow| row.address.is_some() && row.bus_port == other.bus_port;
         self.row_of(other.id).is_some_and(|row| is_current(row) && !row.is_flagged())
@@ -46,7 +46,7 @@ impl Server {
             .is_some_and(|it| it.host == other.address.host)
     }
 
-    /// Whether its table has another state of a peer than the poll, which is older.
+    /// Whether the server now shows another address, flag or link state for `peer` than it did in the older poll.
     fn has_changed_since(&self, polled: &Member, peer: NodeId) -> bool {
         let now = self.row_of(peer).map(|row| (row.address.as_ref(), row.is_flagged()));
         let before = polled.row_of(peer).map(|row| (row.address.as_ref(), row.is_flagged()));
@@ -85,7 +85,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             commands.push(peer.write_meet(&node.target));
             waiting.push(node);
         } else {
-            // Nodes that have forgotten it ignore gossip about it for a minute.
+            // Peers that have forgotten the node ignore gossip about it for a minute.
             let peers = list_connected(view)
                 .filter(|peer| peer.row_of(guide.id).is_some() && peer.row_of(node.id).is_none());
             let meets =

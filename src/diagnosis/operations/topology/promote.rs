@@ -48,7 +48,7 @@ impl Request {
         accepts_risk: false,
     };
 
-    /// Whether it asks for more than a handover.
+    /// Whether the request asks for more than a handover.
     pub(crate) fn claims_fault(&self) -> bool {
         self.replaces.is_some() || self.is_gone || self.is_emptied || self.is_blocked || self.skips_election
     }
@@ -280,7 +280,7 @@ fn choose_method(
             Ok((forced, None))
         }
         Liveness::Replying => require_handover(node, primary, request).map(|()| (Method::Handover, None)),
-        // A handover needs no connection from here to the primary, and fails without harm if that does not take part.
+        // A handover needs no connection from here to the primary. It fails without harm if the primary does not take part.
         Liveness::SeenByPeers | Liveness::Unreadable if node.is_link_up() && !request.claims_fault() => {
             Ok((Method::Handover, None))
         }
@@ -292,7 +292,8 @@ fn choose_method(
     }
 }
 
-/// Whether a primary refuses commands although all slots have a working owner. Its replica would refuse them, too, otherwise.
+/// Whether a primary refuses commands although all slots have a working owner and its replica is linked. If a slot had no owner,
+/// the replica would refuse commands after its promotion, too.
 fn refuses_without_reason(view: &ClusterView, node: &Member, primary: &Member) -> bool {
     !is_serving(primary) && node.is_link_up() && view.coverage.count_uncovered() == 0
 }

@@ -9,8 +9,8 @@ use rce_cluster::model::node_snapshot::ConnectedReplica;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::shard::{find_missing_keys, is_loss, is_serving, list_complete_replicas};
 
-/// Decides how to resync a replica. The terms are its primary. The commands that attach it again are not part of the plan, because
-/// they need the announced address of the primary.
+/// Decides how to resync a replica. The `terms` of the plan name its primary. The commands that attach it again are not part of
+/// the plan, because they need the announced address of the primary.
 pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     let (node, target) = find_replying(view, id)?;
     let Some(primary) = node.primary else {
@@ -69,8 +69,10 @@ pub fn find_outcome(view: &ClusterView, id: NodeId) -> Option<Result<String, Str
         .then(|| Ok(format!("{node} is in sync with {primary}, and acknowledges its writes.")))
 }
 
-/// A replica that uses `SYNC` acknowledges only when a client runs `WAIT`, and others do so each second. Behind a NAT, any line of
-/// the primary can be that of the replica.
+/// Whether a replica acknowledges writes to its primary each second. A replica that uses `SYNC` acknowledges only when a client
+/// runs `WAIT`.
+///
+/// Behind a NAT, any line in the INFO of the primary can be that of the replica, so all lines must show an acknowledgement.
 fn is_acknowledging(view: &ClusterView, node: &Member) -> bool {
     let Some(lines) = view.primary_of(node).and_then(Member::replication).map(|it| &it.replicas) else {
         return false;

@@ -10,7 +10,7 @@ use rce_cluster::shard::{Liveness, find_liveness, is_claimant};
 
 const BUMP: &str = "CLUSTER BUMPEPOCH";
 
-/// So many replicas raise the current epoch. One alone may have the highest epoch, too.
+/// The number of replicas that raise the current epoch. One is not enough, because it may have the highest epoch, too.
 const BUMPED_REPLICAS: usize = 2;
 
 /// The failed primary under which other nodes list slots of this primary, with the same epoch.

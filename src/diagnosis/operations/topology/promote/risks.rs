@@ -29,7 +29,7 @@ pub(super) fn judge_handover(
         None => {}
     }
 
-    // The new primary would not hold back the sync.
+    // The old primary holds back full syncs. The promoted node has no hold, so a waiting replica would copy it.
     if primary.has_hold()
         && !node.has_hold()
         && let Some(holder) = primary.replies_at()
