@@ -52,15 +52,17 @@ const NEEDED_COMMANDS: [CommandId; 6] = [
 /// The way into a cluster.
 #[derive(Clone)]
 pub(super) struct Access {
-    /// Its seeds are the configured ones, or else the first address in the arguments. Its login is that of the configuration.
+    /// The configuration of the cluster, with the configured login. Without configured seeds, its seed is the first address in
+    /// the arguments.
     cluster: Cluster,
     poll: Poll,
     /// The addresses in the arguments.
     further_seeds: Vec<Target>,
     /// The login that the person has given. It goes to every server.
     operator_login: Option<Credentials>,
-    /// The user of the person, and whether the password was typed or came through a pipe.
+    /// The user name that goes with the password of the person.
     username: String,
+    /// Whether the password was typed, or came through a pipe.
     has_password_from_input: bool,
     /// The addresses that were found from the configured seeds. Only they get the login of the configuration.
     configured_nodes: BTreeSet<Target>,
@@ -230,7 +232,7 @@ impl Access {
         Arc::new(view)
     }
 
-    /// Polls without any history. `previous` helps if no seed replies any longer.
+    /// Polls without any history. The addresses in the `previous` poll help if no seed replies any longer.
     async fn poll_nodes(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
         self.unneeded = list_unneeded_commands(previous);
         if self.uses_configured_login() {

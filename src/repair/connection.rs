@@ -35,7 +35,8 @@ const CHUNK: usize = 64 << 10;
 /// The most memory of one reply, in bytes. The largest ones list all keys of a slot.
 const REPLY_LIMIT: usize = 256 << 20;
 
-/// The same for the value of a key. A server takes no longer one by default, and only a key that it reports as larger may be so.
+/// The most bytes of the value of a key. By default a server accepts no longer value. The limit is raised only for a key that the
+/// server reports as larger.
 pub(super) const VALUE_LIMIT: usize = 513 << 20;
 
 /// Whether the person has agreed to changes. All connections of a run share it, and refuse each change without it. A dry run never
@@ -66,7 +67,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Connects and logs in. A server that needs no login is accepted although it refuses ours.
+    /// Connects and logs in. If the server refuses the login but needs none, the connection is used without one.
     pub(super) async fn open(connector: &Connector, target: &Target, consent: Consent) -> Result<Self> {
         let to_error = |reason| RepairError::from_query(target, reason);
         let stream = connector.open_bare_stream(target, LONG_REPLY_TIMEOUT).await.map_err(to_error)?;
@@ -111,7 +112,7 @@ impl Connection {
         self.check(&name_command(words), reply)
     }
 
-    /// The same without the test of the consent, for a command that is not run.
+    /// Sends a command without checking the consent of the person. Use it only for a command that the server does not run.
     async fn call_unchecked(&mut self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
         self.write(&Pipeline::from_command(words).bytes).await?;
         let reply = self.read().await?;
@@ -132,7 +133,7 @@ impl Connection {
         text.ok_or_else(|| self.reject_reply(&name_command(words)))
     }
 
-    /// The same for a reply that is a number of zero or more.
+    /// Sends a command whose reply is a number of zero or more.
     pub(super) async fn call_for_count(&mut self, words: &[impl AsRef<[u8]>]) -> Result<u64> {
         self.call(words).await?.unsigned().ok_or_else(|| self.reject_reply(&name_command(words)))
     }
@@ -201,7 +202,8 @@ impl Connection {
         }
     }
 
-    /// Whether the login may not even begin a transaction, as that of a monitoring user. The connection cannot be used afterwards.
+    /// Whether the login may not even begin a transaction, as is the case for a monitoring user. The connection cannot be used
+    /// afterwards.
     pub(super) async fn can_only_monitor(mut self) -> bool {
         matches!(self.call_unchecked(&["MULTI"]).await, Err(RepairError::Denied { .. }))
     }
@@ -214,7 +216,7 @@ impl Connection {
         self.write(&pipeline.bytes).await
     }
 
-    /// The same for packed commands `RESTORE`.
+    /// Sends `RESTORE` commands that are packed already. Their replies must be taken with [`Self::read`].
     pub(super) async fn send_restores(&mut self, parts: &[Cow<'_, [u8]>]) -> Result<()> {
         self.require_consent("RESTORE")?;
         for part in parts {
@@ -249,7 +251,7 @@ impl Connection {
         self.decode(ReplyDecoder::new(REPLY_LIMIT), REPLY_LIMIT).await
     }
 
-    /// The same for a reply that must be kept byte for byte, such as that to `DUMP`.
+    /// Reads a reply that must be kept byte for byte, such as the reply to `DUMP`.
     pub(super) async fn read_value(&mut self) -> Result<Reply> {
         self.decode(ReplyDecoder::for_values(self.value_limit), self.value_limit).await
     }

@@ -184,7 +184,7 @@ async fn confirm_file(session: &mut Session, name: &str, contents: &Contents) ->
         if merge.is_none() {
             announcement =
                 announcement.note("They are from another cluster, and this one is empty in their slots.");
-            // A second run no longer finds it empty.
+            // A second run would find the keys of this run in these slots, and refuse the merge.
             session.add_flag_to_way_forward("--accept-risk");
         }
         announcement = announcement.risk(merge);

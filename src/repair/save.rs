@@ -31,7 +31,7 @@ const READS_WHEN_DOWN: &str = "cluster-allow-reads-when-down";
 /// How the keys in the slots of a node are read.
 #[derive(Default)]
 struct SlotAccess {
-    /// The slots that it lets a client read, and those of them that need `ASKING`.
+    /// The slots whose keys the node lets a client read. `importing` has the slots among them that need `ASKING`.
     readable: SlotSet,
     importing: SlotSet,
     /// The other slots with keys.

@@ -54,7 +54,7 @@ pub(super) struct Session {
     /// Whether a watched server has failed, restarted, changed its role or lost its keys.
     is_disturbed: bool,
     files: SideFiles,
-    /// The call of this run, and the operations that finish its work if it fails now.
+    /// The call of this run. `way_forward` has the operations that finish its work if it fails now.
     command: Repair,
     way_forward: Vec<Operation>,
     /// The flags that these operations need, too.

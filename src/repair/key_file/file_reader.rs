@@ -23,8 +23,9 @@ pub(crate) struct Contents {
     pub(crate) origin: Option<Origin>,
     /// The size of the first command, which has the origin.
     pub(crate) head_bytes: u64,
-    /// The number of keys, and their slots.
+    /// The number of keys that were read.
     pub(crate) keys: u64,
+    /// The slots of these keys.
     pub(crate) slots: SlotSet,
     pub(crate) has_libraries: bool,
     /// Whether the end of the file was verified.

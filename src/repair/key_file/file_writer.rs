@@ -85,8 +85,10 @@ impl KeyWriter {
         }
     }
 
-    /// Adds the first command, which must be done before any key is written. It reads two keys, so it changes no server that loads
-    /// the file, and version 0.6.0 takes it for its own first command.
+    /// Adds the first command of the file, which has the version and the origin. Call it before any key is written.
+    ///
+    /// The command is `EXISTS` with two arguments, so it changes no server that loads the file. Version 0.6.0 accepts it as a
+    /// first command, too.
     pub(crate) fn with_origin(mut self, origin: &Origin) -> Self {
         let origin = serde_json::to_string(origin).unwrap_or_default();
         pack_command(&mut self.pending, &["EXISTS", &format!("{FILE_HEAD}{FILE_VERSION}"), &origin]);
@@ -136,7 +138,7 @@ impl KeyWriter {
         self.output.sync_all().await.map_err(|error| self.fail(&error))
     }
 
-    /// Whether it has keys, and no write was interrupted.
+    /// Whether the file has keys, and no write was interrupted.
     pub(crate) fn can_finish(&self) -> bool {
         self.keys > 0 && !self.is_within_keys
     }

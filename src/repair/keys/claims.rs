@@ -32,9 +32,11 @@ while at <= #ARGV do
 end
 return replies";
 
-/// How much one script does. The server serves nobody while a script runs.
+/// The most slots whose keys one script counts. The work of a script is limited, because the server serves nobody meanwhile.
 const COUNTED_SLOTS: usize = 2048;
+/// The most slots whose keys are listed at once.
 const LISTED_SLOTS: usize = 32;
+/// The most keys for which one script runs commands.
 const KEYS_AT_ONCE: usize = 4096;
 
 /// How often a script is sent. Gossip can change the node table between its reading and the script.
@@ -175,7 +177,7 @@ impl Claims {
     fn group_by_owner(&self, table: &ClusterNodes, slots: &SlotSet) -> Vec<SlotSet> {
         let Some(primary) = self.own_primary else { return Vec::from_iter(slots.non_empty()) };
 
-        // It could not return to a node that has become a replica.
+        // The replica could not follow its own primary again if that node has become a replica.
         if table.table.row(primary).is_none_or(|row| row.primary.is_some()) {
             return Vec::new();
         }
@@ -199,7 +201,8 @@ impl Claims {
         let is_unchanged = table.own_row().is_some_and(|row| row.primary == Some(primary));
         let (Some(owner), true) = (owner, is_unchanged) else { return Err(fail_for_change(server)) };
 
-        // The first command proves that the last one will succeed. Otherwise the replica would stay with the owner, and copy it.
+        // The first command tests that the replica can follow its own primary again, as the last command needs. Without that
+        // test, the replica could stay with the owner, and copy it.
         let way_back = split_words(&format!("CLUSTER REPLICATE {primary}"));
         let opening = [way_back.clone(), split_words(&format!("CLUSTER REPLICATE {}", owner.id))];
         self.run_script(server, &opening, &commands, &[way_back]).await

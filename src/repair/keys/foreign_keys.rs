@@ -47,7 +47,7 @@ pub(crate) async fn count_foreign_keys(
         ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
 
     if found.keys == 0 && hides_foreign_keys(info) {
-        // Writes distort a count, so three in a row must miss keys.
+        // Writes distort a count. So keys count as hidden only if three counts in a row miss some.
         found.keys = u64::MAX;
         for _ in 0..3 {
             let (counts, total) = count_slots(server, &SlotSet::all()).await?;

@@ -46,7 +46,8 @@ pub(super) struct Owner {
     pub(super) server: Connection,
     /// `proto-max-bulk-len`. A longer value would make the server close the connection.
     longest_value: u64,
-    /// `false` if the server is known to have no `maxmemory`, or if the person has accepted that it gets full.
+    /// Whether the memory of the server is checked before keys are sent. It is `false` if the server is known to have no
+    /// `maxmemory`, or if the person has accepted that the server gets full.
     minds_memory: bool,
     /// The most memory that a byte of a key has taken so far.
     growth: u64,
@@ -59,8 +60,8 @@ impl Owner {
         Self { server, longest_value, minds_memory: true, growth: MIN_GROWTH, last_single: None }
     }
 
-    /// Restores those of the keys that the server lacks, each with whether it needs ASKING. Returns an outcome for each key.
-    /// Only the holder of `question` may ask the person.
+    /// Restores the keys that the server lacks. The flag next to each key is set if the key needs ASKING. Returns an outcome for
+    /// each key. Only the holder of `question` may ask the person.
     pub(super) async fn restore(
         &mut self,
         database: u32,

@@ -30,7 +30,7 @@ const LONGEST_VALUE: u64 = 512 << 20;
 pub(crate) struct Restorer {
     routes: Routes,
     owners: BTreeMap<Target, Owner>,
-    /// By database and open slot: the keys that its owner still had. EXISTS would reply ASK for all others.
+    /// The keys that the owner of an open slot still had, by database and slot. For all other keys, EXISTS would reply ASK.
     unmoved: BTreeMap<(u32, u16), BTreeSet<Vec<u8>>>,
     /// Lets one owner at a time ask the person.
     question: Mutex<()>,

@@ -103,7 +103,7 @@ pub(super) async fn leave_file(session: &Session, files: &mut Files<'_>) -> Resu
     let new_path = if earlier.is_some() { name_with_time(path, "newer") } else { path.clone() };
     let result = match write_substitute(session, files, id, &new_path).await {
         Ok(result) => result,
-        // No restore can take a wrong file.
+        // No older file has this name, so a later restore cannot take a wrong file.
         Err(error) if earlier.is_none() => {
             session.print(format!("No file {name} is written. {}", error.to_string().trim_end()));
             return Ok(());

@@ -15,7 +15,8 @@ use rce_diagnosis::operations::server_state::{Reliance, ServerState};
 pub(super) type Watched = BTreeMap<Target, (ServerState, Reliance)>;
 
 impl Session {
-    /// Relies on a server from now on, unless the run does so already.
+    /// Watches a server from now on: the run fails if the server loses what `reliance` names. A server that is watched already
+    /// keeps its first state.
     pub(crate) async fn watch(&mut self, target: &Target, reliance: Reliance) -> Result<()> {
         if !self.watched.contains_key(target) {
             let state = read_state(&mut self.connect(target).await?).await?;
@@ -24,7 +25,8 @@ impl Session {
         Ok(())
     }
 
-    /// Relies on a server as it was in the poll that has led to the announcement. A person may have read that for a long time.
+    /// Watches a server, starting from its state in the poll that has led to the announcement. So a change also counts if it
+    /// happened while the person was reading the announcement.
     pub(crate) async fn watch_as_announced(&mut self, target: &Target, reliance: Reliance) -> Result<()> {
         let members = self.announced.members.iter();
         let mut there = members.filter(|node| node.is_up() && node.replies_at() == Some(target));
@@ -35,7 +37,7 @@ impl Session {
         Ok(())
     }
 
-    /// Stops relying on a server, because the run has given up what it did with it.
+    /// Stops watching a server, because the result of the run no longer depends on it.
     pub(crate) fn stop_watching(&mut self, target: &Target) {
         self.watched.remove(target);
     }
@@ -45,7 +47,7 @@ impl Session {
         self.compare_watched().await.map(drop)
     }
 
-    /// Prints the result of an operation, if the watched servers still bear it out. They are not watched any longer.
+    /// Prints the result of an operation, and stops watching the servers. Fails instead if a watched server has changed.
     pub(crate) async fn conclude(&mut self, result: impl AsRef<str>) -> Result<()> {
         let evictions = self.compare_watched().await?;
         self.watched.clear();

@@ -19,10 +19,10 @@ const MAX_TRANSFERS: usize = 3;
 /// The state of the whole run.
 pub(crate) struct SharedRun {
     cluster: Mutex<SharedCluster>,
-    /// Each call holds it for reading until it has printed its announcement, or has ended.
+    /// Delays the common question. Each call holds this lock for reading until it has printed its announcement, or has ended.
     announcements: Arc<RwLock<()>>,
     has_agreed: OnceCell<bool>,
-    /// The call that holds it may change settings of the whole cluster for a while.
+    /// The lock that a call holds while it changes settings of the whole cluster temporarily.
     settings: Arc<Mutex<()>>,
     transfers: Arc<Semaphore>,
     is_interrupted: AtomicBool,
@@ -33,8 +33,9 @@ struct SharedCluster {
     /// The newest poll, and when it began.
     view: Arc<ClusterView>,
     polled_at: Option<Instant>,
-    /// Number of logins that have replaced the first one, and whether there is no further one.
+    /// The number of logins that have replaced the first one.
     logins: usize,
+    /// Whether there is no further login to try.
     is_last_login: bool,
 }
 
@@ -69,7 +70,7 @@ impl SharedRun {
 }
 
 impl Session {
-    /// Makes it one of the calls of a run. Its lines then begin with its node.
+    /// Makes this session one of the calls of a shared run. Each line that it prints then begins with its node.
     pub(crate) fn in_shared_run(mut self, run: &Arc<SharedRun>) -> Self {
         let announcement = Arc::clone(&run.announcements).try_read_owned().ok();
         self.share = Some(Share {
@@ -83,7 +84,7 @@ impl Session {
         self
     }
 
-    /// Keeps it out of the question for all calls, because the person may want to answer it differently.
+    /// Gives this call a question of its own in place of the common one, because the person may want to answer it differently.
     pub(crate) fn ask_separately(&mut self) {
         if let Some(share) = &mut self.share {
             share.asks_separately = true;
@@ -97,8 +98,8 @@ impl Session {
         }
     }
 
-    /// Waits until no other call has changed settings of the whole cluster, and keeps the others waiting until its own end.
-    /// Otherwise one would set back what another still needs.
+    /// Waits until no other call has temporary settings on the whole cluster. The other calls then wait until this call ends.
+    /// Otherwise one call would set back a setting that another still needs.
     pub(crate) async fn reserve_settings(&mut self) {
         let Some(share) = self.share.as_mut().filter(|share| share.settings.is_none()) else { return };
         share.settings = Some(Arc::clone(&share.run.settings).lock_owned().await);

@@ -15,8 +15,9 @@ use rce_cluster::model::slots::SlotSet;
 use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::key_access::{find_arriving_slots, find_importing_slots};
 
-/// How often a refused undoing is repeated, and after which pause.
+/// How often a command that undoes a change is repeated if the server refuses it.
 const UNDO_REPEATS: u32 = 15;
+/// The pause before each repetition.
 const UNDO_PAUSE: Duration = Duration::from_millis(200);
 
 /// What a run has to undo or to name when it ends.
@@ -24,7 +25,7 @@ const UNDO_PAUSE: Duration = Duration::from_millis(200);
 pub(super) struct Leftovers {
     /// Commands that undo temporary changes, oldest first.
     commands: Vec<(Target, Vec<String>)>,
-    /// The slots that it has let servers import.
+    /// The slots that the run has marked as `IMPORTING`, by server.
     marks: BTreeMap<Target, SlotSet>,
     /// Servers whose hold may protect keys.
     holds: BTreeSet<Target>,

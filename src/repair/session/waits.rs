@@ -77,7 +77,7 @@ impl Session {
         self.wait_with_pauses(what, limit, PAUSE, find).await
     }
 
-    /// The same with a pause of this length between two polls.
+    /// Polls until `find` has a result, with `pause` between two polls; `None` if there is no result within `limit`.
     pub(crate) async fn wait_with_pauses<T>(
         &mut self,
         what: &str,
@@ -139,14 +139,14 @@ impl Session {
         }
     }
 
-    /// DNS has the name of a pod only when that is ready.
+    /// Whether a name may be that of a pod which no member is known by yet. DNS has the name of a pod only when the pod is ready.
     fn may_be_new_pod(&self, name: &str) -> bool {
         is_host_name(name)
             && self.view.has_pods()
             && !self.view.members.iter().all(|it| self.view.pod_of(it).is_some())
     }
 
-    /// As [`Self::wait_for_server`], for an address or the name of a member.
+    /// Waits for a server as [`Self::wait_for_server`] does. `name` is an address or the name of a member.
     pub(crate) async fn wait_for_named_server(&mut self, name: &str, needs_data: bool) -> Result<Connection> {
         if parse_target(name).is_none() && !self.view.has_reply() {
             self.reach_cluster().await?;
@@ -160,7 +160,7 @@ impl Session {
         self.wait_for_connection(target, needs_data, async |session| session.connect(target).await).await
     }
 
-    /// The same with another way to connect.
+    /// Waits for a server as [`Self::wait_for_server`] does, but opens the connection with `connect`.
     pub(crate) async fn wait_for_connection(
         &self,
         target: &Target,

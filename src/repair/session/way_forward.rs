@@ -15,7 +15,7 @@ use rce_diagnosis::operations::nodes::find_node;
 use rce_diagnosis::operations::topology::absent::advise_after_refusal;
 use rce_polling::config::Sources;
 
-/// The only general flag without a value.
+/// The only flag for the access to a cluster that takes no value.
 const SWITCH: &str = "--cluster.tls.insecure-skip-verify";
 
 /// The flags with which a call finds its cluster and logs in, for a shell. None of them has a password.
@@ -146,7 +146,7 @@ impl Session {
         Some(format!("{}{target}", if uses_tls { "rediss://" } else { "" }))
     }
 
-    /// Replaces the call itself in the way forward.
+    /// Sets the operations that are printed as the way forward if the run fails. At first, that is the call itself.
     pub(crate) fn set_way_forward(&mut self, operations: impl IntoIterator<Item = Operation>) {
         self.way_forward = operations.into_iter().collect();
     }

@@ -147,7 +147,7 @@ pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Res
     session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
     session.watch_as_announced(&target, Reliance::Process).await?;
 
-    // Once the node is reset, the call itself would be refused.
+    // Once the node is reset, a repetition of this call would be refused. So the way forward is `repair meet`.
     let guide = session
         .view
         .member(plan.terms)

@@ -48,7 +48,8 @@ pub(super) async fn wait_for_nodes(session: &mut Session, names: &[String]) -> R
     Ok(ids)
 }
 
-/// Waits for a plan, prints it, and asks. If a person has answered, it decides once more. `None` if the work is done already.
+/// Waits for a plan, prints it, and asks the person. After an answer, it polls and decides again, because the cluster may have
+/// changed. Returns `None` if the work is done already.
 pub(super) async fn agree<T: PartialEq>(
     session: &mut Session,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
@@ -76,7 +77,7 @@ pub(super) async fn agree<T: PartialEq>(
     }
 }
 
-/// Relies on the servers that get these commands.
+/// Watches the servers that get these commands, so that the run fails if one of them does not keep what `reliance` names.
 pub(super) async fn watch_receivers(
     session: &mut Session,
     commands: &[NodeCommand],
@@ -140,7 +141,7 @@ pub(super) struct Attempts<'a> {
     pub(super) interval: Duration,
     /// Time after which it has failed.
     pub(super) limit: Duration,
-    /// The sentences for that case.
+    /// The sentences that are printed if the plan has not succeeded within `limit`.
     pub(super) failure: &'a str,
 }
 

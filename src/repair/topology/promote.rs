@@ -115,7 +115,7 @@ async fn promote(
 
     session.watch_as_announced(&target, Reliance::Keys).await?;
     if terms.method == Method::Handover && session.view.member(terms.primary).is_some_and(Member::is_up) {
-        // If it fails during a handover, the replica is elected without the last writes.
+        // If the primary fails during a handover, the replica is elected without the last writes.
         session.watch_as_announced(&find_address(session, terms.primary)?, Reliance::Process).await?;
     }
     session.check_watched().await?;
@@ -136,7 +136,7 @@ async fn promote(
     let decide = async |session: &Session| {
         Ok(promote::decide(&session.view, id, request).and_then(|mut new| {
             require_votes(&session.view, id, new.terms.method)?;
-            // A server that has taken the address since is one more reason to go on.
+            // If a server has taken the address of the primary since the announcement, that is one more reason to go on.
             if new.terms.threat != Some(Threat::Emptied) {
                 new.terms.threat.clone_from(&terms.threat);
             }
@@ -187,7 +187,8 @@ fn find_address(session: &Session, id: NodeId) -> Result<Target> {
     target.ok_or_else(|| RepairError::Failed(format!("The cluster has no address for the node {id}.")))
 }
 
-/// The promotion is what saves the keys, so it goes on without this hold.
+/// Holds back the full syncs of the server at the former address of the primary, and returns that server. If the hold fails, the
+/// run goes on without it, because the promotion is what saves the keys.
 async fn hold_newcomer(session: &mut Session, address: &Address) -> Option<Target> {
     let target = session.access.translate(Target::Tcp(address.clone()));
     match hold(session, &target).await {

@@ -44,8 +44,10 @@ pub(super) async fn read_port(server: &mut Connection, uses_tls: bool) -> Result
     Err(RepairError::refuse(format!("{} has no port {kind} TLS, which tls-cluster demands.", server.target)))
 }
 
-/// `CLUSTER MEET` takes no host name. The own row of a node keeps its old address after a restart with a new one, so the address
-/// of our connection counts, unless that connection goes through `address_map` or a socket.
+/// Finds the IP address at which other nodes reach a server, because `CLUSTER MEET` takes no host name.
+///
+/// `cluster-announce-ip` comes first, then the address that `address_map` replaces, and then the address of our connection. The
+/// own row of the node comes last, because it keeps the old address after a restart at a new one.
 async fn find_ip(session: &Session, server: &mut Connection, own: &NodeRow) -> Result<String> {
     let announced = server.read_setting("cluster-announce-ip").await?.filter(|host| !host.is_empty());
     let mut mapped = session.access.cluster().address_map.iter().filter(|(_, to)| **to == server.target);

@@ -33,7 +33,7 @@ pub(super) struct Receipts {
 }
 
 impl Receipts {
-    /// Relies on a primary before it gets its first key.
+    /// Records the state and the replicas of a primary before it gets its first key, so that the end of the run can verify them.
     pub(super) async fn watch(&mut self, session: &mut Session, target: &Target) -> Result<()> {
         if !self.replicas.contains_key(target) {
             let replicas = Replicas::find(session, &mut session.connect(target).await?).await?;
@@ -56,7 +56,8 @@ impl Receipts {
         }
     }
 
-    /// Fails unless each slot is served, and has taken its keys along if it has moved.
+    /// Fails unless the slots of all restored keys are served. If a slot has got another owner meanwhile, that owner must have
+    /// the sample key of the slot.
     pub(super) async fn verify(self, session: &mut Session) -> Result<()> {
         for mut replicas in self.replicas.into_values() {
             if let Some(text) = replicas.wait(session, REPLICA_WAIT).await? {

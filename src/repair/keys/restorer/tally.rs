@@ -23,7 +23,7 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Counts the results for groups of keys, and leaves in `keys` those to try again. Returns why these were postponed.
+    /// Counts the outcomes in `results`, and leaves in `keys` only the keys to try again. Returns why these keys were postponed.
     /// The keys that the cluster had already are added to `existing`.
     pub(super) fn add<'a>(
         &mut self,
@@ -82,7 +82,7 @@ impl Tally {
         self.restored + self.existing + self.expired + self.skipped
     }
 
-    /// The sentence about those of so many announced keys that a running server no longer had; empty if there are none.
+    /// The sentence about announced keys that a running server no longer had when they were read; empty if there are none.
     pub(crate) fn describe_rest(&self, announced: u64) -> String {
         describe_vanished(announced, self.count())
     }
