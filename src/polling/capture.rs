@@ -47,7 +47,7 @@ impl CaptureError {
         Self { path: path.to_owned(), reason: reason.to_string() }
     }
 
-    /// A file that was lost or changed on its way. Without it, the node would seem to be down.
+    /// The error for a file of a capture that was lost or changed on its way. Without this error, its node would seem to be down.
     fn incomplete(path: &Path, reason: &str) -> Self {
         Self::new(path, format!("incomplete capture: {reason}"))
     }

@@ -143,7 +143,7 @@ impl ExporterMetrics {
         self.collector_of_set(SeriesSet::All, cluster, wall)
     }
 
-    /// The same for one set of series.
+    /// Like [`Self::collector`], for one set of series.
     #[doc(hidden)]
     pub fn collector_of_set(
         &self,
@@ -154,7 +154,7 @@ impl ExporterMetrics {
         families::collect(self, set, cluster, wall)
     }
 
-    /// The same metrics as OpenMetrics text.
+    /// The metrics of [`Self::collector`] as OpenMetrics text.
     pub fn encode(&self, cluster: Option<&str>, wall: WallClock) -> String {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(self.collector(cluster, wall)));

@@ -206,7 +206,7 @@ impl Poller {
         self.run_with_history(|result, _| publish(result), shutdown).await;
     }
 
-    /// The same, and `publish` also gets the history after each poll.
+    /// Like [`Self::run`], but `publish` also gets the history after each poll.
     #[doc(hidden)]
     pub async fn run_with_history(
         &mut self,

@@ -99,7 +99,8 @@ impl Anonymiser {
         Reply::Array(names.map(|name| Reply::Bulk(name.into_bytes())).collect())
     }
 
-    /// Every server has the user `default`, and a refusal to it shows some services.
+    /// Returns the substitute for a user name. `default` stays: every server has that user, and a refusal to it identifies some
+    /// services.
     fn replace_user(&mut self, name: &[u8]) -> String {
         if name == b"default" {
             return "default".to_owned();
@@ -163,7 +164,7 @@ impl Anonymiser {
     fn replace_hosts(&self, mut rest: &str) -> String {
         let mut out = String::with_capacity(rest.len());
         while let Some(next) = rest.chars().next() {
-            // The last one is the longest: 10.0.0.1 is also part of 10.0.0.12.
+            // The hosts are sorted, so the last match is the longest. Example: 10.0.0.12 also begins with 10.0.0.1.
             let found = self.hosts.iter().rfind(|(host, _)| rest.starts_with(*host));
             let (part, more) = rest.split_at(found.map_or(next.len_utf8(), |(host, _)| host.len()));
             out.push_str(found.map_or(part, |(_, substitute)| substitute));

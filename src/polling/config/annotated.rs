@@ -23,7 +23,7 @@ type Keys = Map<String, Value>;
 pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), ConfigErrors> {
     let (_, values) = super::read_values(sources, &mut Report::default())?;
     let mut sections: Keys = values.try_deserialize()?;
-    // Each cluster has them by now.
+    // The defaults are merged into each cluster already.
     sections.remove("defaults");
     let storage = sections.remove("storage").unwrap_or_default();
 

@@ -25,7 +25,7 @@ pub enum Secret {
 }
 
 impl fmt::Debug for Secret {
-    /// Without the path, which may be a password in the wrong place.
+    /// Prints neither the value nor the path. A path may be a password in the wrong place.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if matches!(self, Self::Value(_)) { "Value([REDACTED])" } else { "File([REDACTED])" })
     }

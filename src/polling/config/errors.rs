@@ -28,7 +28,7 @@ impl ConfigErrors {
 }
 
 impl From<config::ConfigError> for ConfigErrors {
-    /// Without its text, which may hold values.
+    /// Drops the text of the error, which may contain secret values.
     fn from(_: config::ConfigError) -> Self {
         Self::new(&Origin::Nowhere, "the file, the environment and the flags cannot be merged")
     }
@@ -70,7 +70,7 @@ pub(super) fn position(text: &str, offset: usize) -> (usize, usize) {
 
 /// An error as it is printed.
 pub(super) fn format_error(origin: &Origin, path: &str, message: &str) -> String {
-    // The name of a flag or a variable is the key already, but not the number of a value in its list.
+    // The name of a flag or a variable already shows the key. So only the position of a value in a list is added.
     let key = match origin {
         Origin::Flag(_) | Origin::Variable(_) => path
             .strip_suffix(']')
@@ -233,8 +233,8 @@ impl fmt::Display for Suggestion<'_> {
 /// Words of alert rules, and the keys that set the same for a check.
 const WORDS_OF_RULES: [(&str, &str); 2] = [("priority", "severity"), ("for", "hold")];
 
-/// What to write instead of an unknown key: the known name that is at most two edits away, else all that are known. Names
-/// what is missing between a key and its value, if both are in the text.
+/// Suggests what to write instead of an unknown key: the known name that is at most two edits away, or else all known names. If
+/// the text has a key and its value, as in `interval:5s`, it names the missing space or colon.
 pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> + Clone) -> Suggestion<'a> {
     let end = found.find(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '-' | '.'));
     let (name, rest) = found.split_at(end.unwrap_or(found.len()));

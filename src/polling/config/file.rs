@@ -40,8 +40,8 @@ impl ConfigFile {
         self.path.parent().unwrap_or(Path::new(""))
     }
 
-    /// Parses the file into a map. Not with the readers of the `config` crate, which change values silently: of the password `!a b`
-    /// in YAML, `b` is left.
+    /// Parses the file into a map. It does not use the readers of the `config` crate, which change values silently: they read the
+    /// password `!a b` in YAML as `b`.
     pub(super) fn parse(&self) -> Result<Value, ConfigErrors> {
         let root = self.parse_map();
         if let Some(offset) = self.find_legacy_character(root.as_ref().ok()) {
@@ -82,7 +82,7 @@ impl ConfigFile {
             ValueKind::Table(_) => return Ok(root),
             ValueKind::Nil => return Ok(Map::<String, Value>::new().into()),
             ValueKind::Array(_) => "found a list, wanted a map of keys",
-            // With flags, text would be replaced silently if it were merged.
+            // A file of plain text is refused here. In the merge with flags, it would be replaced silently.
             _ if self.text.trim().contains(char::is_whitespace) => {
                 "found text, wanted a map of keys: this looks like another kind of file, not a configuration"
             }

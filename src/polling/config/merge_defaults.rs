@@ -5,8 +5,8 @@ use config::{ConfigError, Map, Value, ValueKind};
 use super::seed::{Seed, resolve_lone_words};
 use super::tls_key::{EmptyTls, prepare_merge};
 
-/// The key under which values are merged. The `config` crate would take `poll.interval: 5s` at the top of a file for `interval`
-/// under `poll`; below a key it does not.
+/// The key under which values are merged. At the top level, the `config` crate would take a key `poll.interval` for `interval`
+/// under `poll`. Below another key it does not.
 pub(super) const ROOT: &str = "file";
 
 /// Merges each of the `clusters` over the `defaults`.

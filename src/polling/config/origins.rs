@@ -96,7 +96,7 @@ impl Origins<'_> {
     }
 }
 
-/// The name of a variable with only as many keys as the path of its known ones has.
+/// Cuts the name of a variable off after the keys in the `known` path. The rest becomes `…`.
 fn hide_unknown_keys(name: &str, known: &str) -> String {
     let keys = name.strip_prefix(PREFIX).unwrap_or(name).split("__");
     let known = keys.take(known.split('.').filter(|key| !key.is_empty()).count());

@@ -36,7 +36,7 @@ pub(super) fn parse_certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'sta
 
 /// Parses the private key of a file.
 pub(super) fn parse_key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    // It begins like a key, with the version 3.
+    // A PKCS #12 file begins like a key in DER, but has the version 3.
     let is_pkcs12 = matches!(bytes, [0x30, 0x82, _, _, 2, 1, 3, ..]);
     if !is_pkcs12 && let Ok(key) = PrivateKeyDer::try_from(bytes) {
         return Ok(key.clone_key());

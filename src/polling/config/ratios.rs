@@ -21,7 +21,8 @@ const UNLIKELY_FACTOR: f64 = 10.0;
 /// A share that can also be a factor: a replica may be allowed to lag by several backlogs.
 const BACKLOG_RATIO: &str = "replication_lag_backlog_ratio";
 
-/// Converts a percentage to a ratio. A threshold of 2 to 100 times the whole would never be reached, so it is one, too.
+/// Converts a percentage to a ratio: `80%` becomes 0.8. For a limit that is a share of a whole, a plain number from 2 to 100
+/// counts as a percentage, too, because such a limit would never be reached. So `80` becomes 0.8, with a warning.
 pub(super) fn normalize_ratio(path: &str, key: &str, value: &mut Value, report: &mut Report) {
     let text = value.to_string();
     let text = trim_pasted(&text);

@@ -127,7 +127,7 @@ impl GivenSettings {
         let mut rest = arguments.iter().enumerate().filter(|(_, argument)| *argument != "\r").peekable();
         rest.next_if(|(_, first)| is_program(first));
         while let Some((n, argument)) = rest.next() {
-            // Errors give its number: it may be the value of the flag before.
+            // An error gives only the number of the argument, because its text may be the value of the previous flag.
             let (flag, value) = parse_flag(argument.trim_end_matches('\r'))
                 .map_err(|error| format!("argument {}: {error}", n + 1))?;
             let value = match value {

@@ -35,8 +35,8 @@ pub(super) struct Seed {
 pub(super) const LONE_WORD: &str = "the word before the @ is used as the user name, because another password is given. redis-cli would \
                                     use it as the password: remove it from the address, and set username if it is one";
 
-/// Decides what the word of `redis://word@host` is. It is the password, unless a seed has a password or `has_other_password`. Then
-/// it stays the user name, and `has_lone_word` stays set.
+/// Decides whether the word in `redis://word@host` is a password or a user name. It becomes the password, unless any seed has a
+/// password or `has_other_password` is set. In these cases it stays the user name, and `has_lone_word` stays set.
 pub(super) fn resolve_lone_words(seeds: &mut [Seed], has_other_password: bool) {
     if has_other_password || seeds.iter().any(|seed| seed.password.is_some()) {
         return;

@@ -16,7 +16,8 @@ use super::tls_key::{EmptyTls, read_switch};
 /// All environment variables of the exporter begin so. What follows is the key, with `__` in place of each dot.
 pub const PREFIX: &str = "REDIS_CLUSTER_EXPORTER_";
 
-/// Environment variables and flags can describe one cluster, under `cluster`. It is the first and only one.
+/// The path of the one cluster that environment variables and flags can describe under `cluster`. It is the first and only
+/// cluster.
 const CLUSTER: &str = "clusters[0].";
 
 /// The variables for the key `tls`, without the prefix.
@@ -38,7 +39,7 @@ pub struct Sources {
 }
 
 impl fmt::Debug for Sources {
-    /// Without values and names of variables, which may be secrets.
+    /// Prints no values, and no names of variables, because they may be secrets.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Sources")
             .field("file", &self.file.as_deref().map(describe_path))
@@ -181,7 +182,7 @@ impl Sources {
         let flags = self.flags.keys().map(|name| (key_of(name), Origin::Flag(name.clone())));
         let has_seeds = !self.seeds.is_empty();
         let seeds = has_seeds.then(|| (format!("{CLUSTER}seeds"), Origin::Flag("seed".to_owned())));
-        // Under `defaults`, because an empty variable describes no cluster.
+        // An empty variable for TLS is listed under `defaults`, because it describes no cluster.
         let empty = TLS_VARIABLES.into_iter().filter_map(|name| self.find_empty_variable(name));
         let empty = empty.map(|name| ("defaults.tls".to_owned(), Origin::Variable(name.clone())));
         empty.chain(variables).chain(flags).chain(seeds).collect()

@@ -14,7 +14,8 @@ pub(super) fn find_stray_characters(text: &str) -> Vec<(usize, &'static str)> {
     found
 }
 
-/// Comments and quoted text may contain anything.
+/// Finds the first stray character in a line, and returns its offset and the advice. Comments and quoted text may contain
+/// anything.
 fn find_in_line(line: &str) -> Option<(usize, &'static str)> {
     if ["```", "~~~"].iter().any(|fence| line.trim_start().starts_with(fence)) {
         return Some((0, "a code fence of Markdown: remove this line"));

@@ -42,8 +42,10 @@ impl WatchedFiles {
     }
 }
 
-/// Which file it is (a rename puts another one in its place), its size, and when content and metadata changed: the
-/// first time can be set back. Nothing if there is no such file.
+/// The values that show a change of a file; `None` if there is no such file.
+///
+/// Device and inode show that a rename has put another file in its place. The others are the size, and the times at which the
+/// content and the metadata have changed. The time of the content alone is not enough, because it can be set back.
 fn state(file: &Path) -> Option<[i64; 5]> {
     let file = std::fs::metadata(file).ok()?;
     let changed = file.ctime().wrapping_mul(1_000_000_000).wrapping_add(file.ctime_nsec());

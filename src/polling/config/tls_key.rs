@@ -40,8 +40,10 @@ pub(super) fn read_switch(value: &Value) -> Option<bool> {
     units::switch(value.clone()).ok()
 }
 
-/// Sets `tls` of a cluster so that merging it over the `defaults` gives the right result. Both lose the key where TLS is off
-/// unless the seeds ask for it. `has_empty_variable`: the cluster's own variable is there, and empty.
+/// Prepares the key `tls` of a cluster and of the `defaults` for their merge. If `tls` is `false` in the defaults, or the cluster
+/// takes the default back with an empty value, the key is removed, and the seeds decide on TLS.
+///
+/// `has_empty_variable` is set if the cluster's own variable for `tls` exists and is empty.
 pub(super) fn prepare_merge(
     cluster: &mut Map<String, Value>,
     defaults: &mut Map<String, Value>,
@@ -56,9 +58,9 @@ pub(super) fn prepare_merge(
 
     let Some(own) = cluster.get_mut("tls") else { return };
     match read_switch(own) {
-        // It keeps the settings of the defaults.
+        // `true` becomes an empty map, so that the merge keeps the TLS settings of the defaults.
         Some(true) => *own = Map::<String, Value>::new().into(),
-        // Taking back the defaults meant off in every version.
+        // An empty value takes back the `tls` of the defaults. In every version, that has meant no TLS.
         None if own.kind == ValueKind::Nil && defaults.contains_key("tls") => {
             cluster.remove("tls");
             defaults.remove("tls");

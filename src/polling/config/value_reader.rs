@@ -42,7 +42,7 @@ impl Error for ReadError {
     fn unknown_field(_: &str, known: &'static [&'static str]) -> Self {
         Self { key: String::new(), mismatch: Mismatch::UnknownKey(known) }
     }
-    /// Without the value, which may be a secret.
+    /// Names only the type that was found, because the value may be a secret.
     fn invalid_type(found: Unexpected<'_>, wanted: &dyn Expected) -> Self {
         let found = match found {
             Unexpected::Seq => "a list",

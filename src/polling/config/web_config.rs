@@ -54,7 +54,7 @@ impl WebConfig {
 }
 
 impl fmt::Debug for WebConfig {
-    /// Without keys and hashes.
+    /// Prints no keys and no hashes.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("WebConfig")
             .field("tls", &self.tls.is_some())

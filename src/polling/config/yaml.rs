@@ -167,7 +167,7 @@ fn find_lost_text(text: &str) -> Option<YamlError> {
     for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
         let range = span.byte_range().unwrap_or_default();
         let Event::Scalar(value, style, anchor, _) = event else {
-            // A file of one word is probably a password file.
+            // The first value of a document counts as a secret, because a file of one word is probably a password file.
             may_be_secret = matches!(event, Event::DocumentStart(..));
             continue;
         };

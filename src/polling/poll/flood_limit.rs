@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rce_cluster::model::time::MonotonicTime;
 
-/// Number of messages about one thing that are written at once, and the time for which that number counts.
+/// The most messages about one thing that are written within one `WINDOW`.
 const MAX_MESSAGES: u64 = 4;
 const WINDOW: Duration = Duration::from_secs(300);
 
@@ -37,7 +37,7 @@ impl<M> FloodLimit<M> {
         None
     }
 
-    /// Returns the last message of each window that has ended beyond the limit, with the number of those that it stands for.
+    /// Returns the held message of each window that has ended, with the number of messages before it that were left out.
     pub(super) fn release(&mut self, now: MonotonicTime) -> Vec<(M, u64)> {
         let mut released = Vec::new();
         self.0.retain(|_, window| {

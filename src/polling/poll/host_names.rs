@@ -21,7 +21,8 @@ use rce_cluster::model::time::MonotonicTime;
 /// Lookups of one cluster at the same time.
 const MAX_LOOKUPS: usize = 8;
 
-/// Time until an address is looked up again. It doubles from the first to the last: DNS learns of a new pod only when that is ready.
+/// Time until an address is looked up for the second time. The pause doubles from then on, up to a limit. Lookups are repeated
+/// because DNS learns of a new pod only when the pod is ready.
 const FIRST_PAUSE: Duration = Duration::from_secs(15);
 const LAST_PAUSE: Duration = Duration::from_secs(1800);
 
@@ -126,7 +127,8 @@ fn add_names((nodes, names): Found, history: &mut History) {
     }
 }
 
-/// Each address comes with whether a server replies there. If DNS has names for all of those, the SRV records know no more.
+/// Looks up the names of addresses, first by reverse lookups and then in the SRV records of the seeds. The flag of an address is
+/// set if a server replies there. Once all of these addresses have names, the SRV records are skipped, because they know no more.
 async fn find_names(
     resolver: &Resolver,
     mut addresses: BTreeMap<IpAddr, bool>,

@@ -225,7 +225,8 @@ impl KeyCounter {
     pub(super) fn add_to_replies(&mut self, replies: &mut Replies) {
         let Some(node) = self.nodes.get_mut(&replies.target) else { return };
         if replies.lacks_required_right() {
-            // The user's rights have to be changed anyway, and counting may be allowed then: try again at once.
+            // The user lacks a required permission, so its rules have to be changed anyway. That change may allow counting, too,
+            // so the count is tried again at once.
             node.error = None;
             self.to_retry.push(replies.target.clone());
         }

@@ -17,8 +17,10 @@ impl NewAddresses {
         self.tried.clear();
     }
 
-    /// The addresses of members that are not `known`. Once for each slow poll also other addresses at which peers reach a member:
-    /// another server with the same id may reply there, or a node whose address for clients is wrong.
+    /// Returns the addresses of members that are not `known`.
+    ///
+    /// Once for each slow poll, it also returns the other addresses at which peers reach a member. Another server with the same
+    /// id may reply there, or a node whose address for clients is wrong.
     pub(super) fn find(
         &mut self,
         view: &ClusterView,

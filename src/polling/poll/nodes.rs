@@ -335,7 +335,8 @@ impl Nodes {
             schedule.record_query(&snapshot);
 
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
-                // A table that was known to be outdated shows nothing about those that were read since.
+                // If the earlier table of this node was known to be outdated, its changes show nothing about the tables that were
+                // read since.
                 let last_view = history.last_view.as_deref();
                 let member = last_view.and_then(|view| view.member(now.myself));
                 if !member.is_some_and(Member::has_outdated_table) {

@@ -74,7 +74,10 @@ impl OtherClusters {
         self.list_sharing(cluster, view.ids().chain(primaries))
     }
 
-    /// Without own nodes, all are listed: whether the cluster has merged is then unknown, unless there is no other.
+    /// Lists all other clusters if any node ids have changed, or the last complete list is too old.
+    ///
+    /// All are also listed if `own_ids` is empty. Whether the cluster has merged is then unknown, unless there is no other
+    /// cluster.
     fn list_all_if_due(
         &self,
         cluster: &str,

@@ -89,7 +89,7 @@ impl ProblemLog {
 }
 
 impl ProblemMessage {
-    /// What it is about, for the limit on messages; `None` if it is not logged here.
+    /// What the message is about, for the limit on messages; `None` for an event that is not logged here.
     fn find_topic(&self) -> Option<String> {
         Some(match self {
             Self::Alert(alert) => format!("alert {} {:?}", alert.check, alert.place),
@@ -108,7 +108,7 @@ impl ProblemMessage {
         })
     }
 
-    /// `suppressed` is the number of messages before it that were left out, if it was held back itself.
+    /// Writes the message to the log. If it was held back, `suppressed` is the number of messages before it that were left out.
     fn write(&self, cluster: &str, clock: WallClock, suppressed: Option<u64>) {
         match self {
             Self::Event(record) => log_event(cluster, record, suppressed),

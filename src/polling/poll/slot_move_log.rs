@@ -8,8 +8,9 @@ use rce_cluster::model::event_log::{NodeChange, TopologyChange};
 use rce_cluster::model::log_message;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds without a change after which the sum is logged, and the longest time for which it is held back.
+/// Seconds without a change after which the sum of a node's changes is logged.
 const QUIET_SECONDS: f64 = 30.0;
+/// The most seconds for which the sum is held back while the changes go on.
 const MAX_SECONDS: f64 = 1800.0;
 
 /// The slots that a node has gained and lost.

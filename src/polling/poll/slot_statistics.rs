@@ -39,7 +39,7 @@ pub(super) struct HotSlotReader {
 }
 
 impl HotSlotReader {
-    /// Reads those of each busy node once per `interval`.
+    /// A reader that reads the statistics of each busy node once per `interval`.
     pub(super) fn new(interval: Duration, connector: Arc<Connector>) -> Self {
         Self { tasks: JoinSet::new(), interval, connector }
     }

@@ -185,7 +185,7 @@ impl Connector {
         deadline: Deadline,
     ) -> Result<OpenStream, ClassifiedError> {
         let opened: OpenStream = match (target, self.current_tls()) {
-            // What a node announces to clients with TLS if it has no port for it, and to others likewise.
+            // Port 0 means that the node has no port for this kind of connection: no plain port, or no TLS port.
             (Target::Tcp(Address { port: 0, .. }), None) => {
                 return Err(QueryError::Tls("the node accepts only connections with TLS".to_owned()).into());
             }
@@ -331,7 +331,7 @@ fn set_options(stream: &TcpStream, timeout: Duration) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let socket = SockRef::from(stream);
     socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE))?;
-    // The kernel, too, gives up what is not acknowledged within one query.
+    // The kernel closes the connection if sent data is not acknowledged within the timeout of one query.
     #[cfg(target_os = "linux")]
     socket.set_tcp_user_timeout(Some(timeout))?;
     Ok(())

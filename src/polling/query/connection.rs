@@ -101,7 +101,7 @@ impl From<ClassifiedError> for QueryFailure {
 }
 
 impl Connection {
-    /// `greeting` is sent with the first request.
+    /// Wraps an open stream. `greeting` is sent with the first request.
     pub(super) fn new(
         stream: Box<dyn ByteStream>,
         greeting: Request,

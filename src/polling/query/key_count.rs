@@ -23,7 +23,7 @@ impl From<QueryError> for KeyCountError {
 }
 
 impl Responses {
-    /// The keys of each slot, and of the whole node the smaller of both counts.
+    /// Reads the number of keys in each slot from the replies. The total of the node is the smaller of the two replies to DBSIZE.
     pub(super) fn key_count(self) -> Result<KeyCount, KeyCountError> {
         let slot_keys: Option<Vec<_>> =
             self.slot_keys.iter().map(|(slot, reply)| Some((*slot, reply.unsigned()?))).collect();

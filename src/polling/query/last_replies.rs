@@ -72,7 +72,7 @@ impl LastReplies {
             }
         }
 
-        // Others may have been granted together with it.
+        // A new permission may have been granted together with others, so all denied commands are tried again.
         if has_new_permission {
             self.remove_denials(|_| true);
         }

@@ -56,7 +56,7 @@ pub struct NodeClient {
 }
 
 impl NodeClient {
-    /// Does not connect yet.
+    /// Creates the client of a node. It does not connect yet.
     pub fn new(target: Target, connector: Arc<Connector>) -> Self {
         Self {
             target,
@@ -196,7 +196,8 @@ impl NodeClient {
         self.query_privately(CommandId::ClientList).await
     }
 
-    /// The same for any command whose reply has users' data.
+    /// Sends a command whose reply has users' data; `None` if the query fails. The error is dropped, because it could quote that
+    /// data.
     pub(crate) async fn query_privately(&mut self, id: CommandId) -> Option<Arc<Reply>> {
         let mut responses = self.send(Commands::Only(&[id])).await.ok()?;
         Some(responses.command_replies.pop()?.reply)
@@ -259,7 +260,7 @@ impl NodeClient {
         result
     }
 
-    /// `None` if there is no open connection.
+    /// Sends a request over the open connection. Returns `None` if there is none, or if it was closed before any reply.
     async fn send_over_open_connection(
         &mut self,
         commands: Commands<'_>,

@@ -20,7 +20,7 @@ pub(super) fn create_tcp_socket(address: &SocketAddr) -> io::Result<TcpSocket> {
     refuse_reserved(if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?)
 }
 
-/// The same for a connection to a unix socket.
+/// Creates a unix socket. Fails like a process at its limit if only reserved descriptors are left.
 pub(super) fn create_unix_socket() -> io::Result<UnixSocket> {
     refuse_reserved(UnixSocket::new_stream()?)
 }

@@ -70,7 +70,7 @@ impl PasswordCommand {
         deadline.run(QueryStep::PasswordCommand, self.await_password()).await?
     }
 
-    /// The same without a deadline. The program has a timeout of its own.
+    /// Returns the password and the start of its run, without a deadline. The program has a timeout of its own.
     pub(super) async fn await_password(&self) -> Result<(SecretString, Instant), ClassifiedError> {
         let Run { started, output, .. } = self.current_run();
         Ok((output.await.map_err(QueryError::Auth)?, started))

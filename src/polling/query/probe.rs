@@ -90,7 +90,7 @@ impl Probe {
     }
 }
 
-/// Returns whether the login succeeded and the command got any reply.
+/// Logs in and sends one command. Returns whether the login succeeded and the command got any reply.
 async fn log_in_and_send(stream: ProbeStream, login: Option<&Login>, id: CommandId) -> bool {
     // The exporter's user may not run CLIENT SETINFO, and the server would log each attempt.
     let mut settings = RedisConnectionInfo::default().set_skip_set_lib_name();

@@ -36,7 +36,8 @@ enum ExpectedReply {
     SlotKeys(u16),
     /// A command for a watched key.
     Key,
-    /// The text of the last PING. A server repeats it: after a reply too many, another would be in its place.
+    /// The PING that ends a request, with its text. The server repeats that text, so a reply too many shows as a wrong reply
+    /// here.
     Marker(String),
 }
 

@@ -37,8 +37,9 @@ pub(crate) struct IdleConnection {
     pub(crate) last_round_trip: RoundTrip,
     replied_at: MonotonicTime,
     pub(super) sent_pings: u64,
-    /// The late replies that no poll has taken yet, and when the last one came.
+    /// The late replies that no poll has taken yet.
     waits: Vec<Wait>,
+    /// When the last late reply came.
     pub(crate) waited_at: MonotonicTime,
     /// When the pending request was sent, if a later one on a further connection has been served.
     overtaken_since: Option<MonotonicTime>,

@@ -29,7 +29,7 @@ use verifier::{AuthorityVerifier, NodeVerifier};
 #[derive(Debug)]
 pub struct TlsClient {
     settings: Tls,
-    /// Host names of the seeds, one of which the certificate of a node may have if the node is connected to by address.
+    /// The host names of the seeds. A node that is connected to by its address may have a certificate for one of these names.
     seed_names: Vec<ServerName<'static>>,
     loaded: Mutex<Option<(WatchedFiles, LoadedTlsFiles)>>,
 }

@@ -93,7 +93,8 @@ pub(super) struct CommandStatsSchedule {
 }
 
 impl CommandStatsSchedule {
-    /// Decides by the snapshot of the previous poll. Without one, the decision for that poll stands.
+    /// Decides whether the counts are due, by the node's snapshot of the previous poll. Without that snapshot, the last decision
+    /// stays.
     pub(super) fn update(&mut self, previous: Option<&NodeSnapshot>) {
         if let Some(signs) = previous.and_then(Signs::from_snapshot) {
             self.add_signs(signs);

@@ -127,7 +127,7 @@ impl TableChanges {
             .extend(links.filter_map(EitherOrBoth::just_left).filter(|id| !is_known_to_be_down(**id, last)));
     }
 
-    /// Whether a table that was not read in this poll has probably changed, too.
+    /// Whether these changes probably affect a table that was not read in this poll.
     pub(super) fn concern(&self, table: &ClusterNodes) -> bool {
         self.has_topology_changed
             || self.reconnected.iter().any(|id| table.disconnected_peers.binary_search(id).is_ok())

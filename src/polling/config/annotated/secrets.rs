@@ -58,7 +58,8 @@ fn to_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// `None` for a pipe, too: its content would be gone afterwards.
+/// Reads the `password_file` of a cluster. Returns `None` unless it is a regular file, because the content of a pipe would be
+/// gone afterwards.
 fn read_password_file(cluster: &Keys) -> Option<SecretString> {
     let path = Path::new(cluster.get("password_file")?.as_str()?);
     path.is_file().then(|| Secret::File(path.to_owned()).read().ok())?

@@ -46,7 +46,7 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
     }
 }
 
-/// Whether it is a pipe or a device, whose content would be gone after a test.
+/// Whether a path is a pipe or a device. A test would use up its content.
 fn is_stream(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir())
 }
@@ -66,7 +66,8 @@ fn find_mistyped_hosts(cluster: &Cluster) -> Vec<(String, String)> {
     keys.into_iter().map(|key| (key, NO_HOST.to_owned())).collect()
 }
 
-/// The last part of a host name is no number, and none is empty.
+/// Whether a host is neither an IP address nor a possible name: its last part is a number, or one of its parts is empty. Examples
+/// are `10.0.0` and `redis..local`.
 fn is_mistyped(host: &str) -> bool {
     let last = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
     host.parse::<IpAddr>().is_err()

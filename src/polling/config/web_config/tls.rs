@@ -117,7 +117,8 @@ impl Validator<'_> {
         self.section.invalid(name, message);
     }
 
-    /// As in Go, a list without one of these suites is refused, whatever clients support.
+    /// Whether the cipher suites are not listed, or include one that HTTP/2 needs. Records an error otherwise: as in Go, such a
+    /// list is refused, whatever clients support.
     fn has_suite_for_http2(&mut self, suites: &Names) -> bool {
         let names: Vec<&str> = suites.iter().flatten().flatten().map(|Text(name)| name.as_str()).collect();
         let has_one = names.is_empty() || names.iter().any(|name| HTTP2_SUITES.contains(name));

@@ -32,7 +32,8 @@ pub(super) struct NodeVerifier {
 }
 
 impl NodeVerifier {
-    /// Without verification, only the key in a certificate matters, and not its version.
+    /// The public key in a certificate; `None` unless verification is turned off. Then only the key matters, and not the version
+    /// of the certificate.
     fn find_unverified_key<'a>(
         &self,
         certificate: &'a CertificateDer<'_>,
