@@ -35,7 +35,7 @@ use rce_cluster::model::log_message;
 use rce_polling::config::{Log, LogFormat};
 use rce_polling::system_clock;
 
-/// How the names of all our crates begin that log.
+/// The common beginning of the names of all our crates that write log messages.
 const CRATE: &str = "redis_cluster_exporter";
 /// The HTTP/2 library. It logs a warning for every invalid frame, and with those a client could fill the log.
 const HTTP2_CRATE: &str = "h2";

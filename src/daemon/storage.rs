@@ -34,7 +34,7 @@ pub const STATE_ENDING: &str = ".state.json";
 /// How long the start, a reload and the shutdown wait for the disk.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How much longer they wait for each file that is read.
+/// The time that is added to `TIMEOUT` for each cluster whose state file is read.
 const TIME_PER_FILE: Duration = Duration::from_millis(50);
 
 /// A directory with state files, and the thread that uses it. The thread ends when this and all its savers are dropped.

@@ -24,7 +24,8 @@ pub fn write_completions(shell: CompletedShell) -> String {
         CompletedShell::Fish => Shell::Fish,
     };
 
-    // Without the seeds of the default command: zsh would take the first word for a seed, and never for a command.
+    // The script leaves out the seeds of the default command. Otherwise zsh would take the first word for a seed, and never for a
+    // command.
     let program = Cli::command();
     let mut command = Command::new(PROGRAM)
         .version(env!("CARGO_PKG_VERSION"))

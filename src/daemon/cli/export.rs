@@ -87,13 +87,14 @@ pub struct ReceiverArguments {
     pub smtp_user: Option<String>,
 }
 
-/// Alertmanager would take `{{` for a template.
+/// Accepts e-mail addresses that are separated by commas. It refuses `{`, because Alertmanager would take `{{` for a template.
 fn parse_email_address(text: &str) -> Result<String, &'static str> {
     let is_valid = text.split(',').all(|one| one.contains('@')) && !text.contains(['{', '\r', '\n']);
     is_valid.then(|| text.to_owned()).ok_or("wanted an address such as oncall@example.com")
 }
 
-/// Links append their paths, and end up in chats, so the address has no query and no login.
+/// Accepts an HTTP or HTTPS address for links. It refuses a query, because links append their paths. It refuses a login, because
+/// links end up in chats.
 fn parse_exporter_url(text: &str) -> Result<String, &'static str> {
     let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-._~:/[]%".contains(c));
     let is_web = text.starts_with("http://") || text.starts_with("https://");

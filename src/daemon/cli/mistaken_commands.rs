@@ -11,7 +11,8 @@ fn find_command(is_near: impl Fn(&str) -> bool) -> Option<String> {
     names.find(|name| is_near(name)).map(str::to_owned)
 }
 
-/// Words that are commands elsewhere, by what to use here. Likely names of Redis hosts are not among them.
+/// Words that are commands of other programs. Each row has the advice for this program, and then the words. Likely names of Redis
+/// hosts are left out.
 const ELSEWHERE: [(&str, &str); 16] = [
     ("did you mean the command `serve`?", "daemon listen poll run scrape start watch"),
     ("did you mean the command `check`?", "diagnose doctor info report state stats status test"),
@@ -51,7 +52,7 @@ pub(super) fn parse_seed(text: &str) -> Result<String, String> {
 /// name of a host.
 pub fn explain_mistaken_command(seed: &str) -> Option<String> {
     let word = seed.to_lowercase().replace('_', "-");
-    // One mistake, such as two letters in the wrong order, for so many letters.
+    // A word is near to a known one with at most one mistake for each `letters` letters. Two swapped letters are one mistake.
     let is_near = |known: &str, letters| strsim::osa_distance(&word, known) <= known.len() / letters;
     let elsewhere = ELSEWHERE.iter().find(|(_, words)| words.split(' ').any(|known| is_near(known, 8)));
     let answer = match elsewhere {

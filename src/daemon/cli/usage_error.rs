@@ -26,7 +26,7 @@ pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
         let number = find_position(unknown, arguments);
         let name = number.and_then(|number| find_flag_name(&arguments[number]));
         error.insert(ContextKind::InvalidArg, ContextValue::String(name.unwrap_or("…").to_owned()));
-        // Repeats the argument.
+        // The suggestion of clap would repeat the argument.
         error.remove(ContextKind::Suggested);
         if let (Some(number), None) = (number, name) {
             let tip = format!("this is argument {number}; it is not shown, because it may be a password");

@@ -39,11 +39,11 @@ pub struct AccessControl {
 }
 
 struct LoadedFile {
-    /// Of the files as they were last read, with errors or without.
+    /// The state of the files when they were last read, whether or not they had errors.
     watched_files: WatchedFiles,
     /// From the last file without errors.
     config: Arc<WebConfig>,
-    /// Filled by the first request after the rate limit has changed.
+    /// The tokens of the rate limit; `None` until the first request, and again after the rate limit has changed.
     tokens: Option<TokenBucket>,
 }
 

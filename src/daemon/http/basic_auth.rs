@@ -31,7 +31,7 @@ pub(super) enum PasswordResult {
 
 /// Checks passwords, and remembers the correct ones as digests.
 pub(super) struct PasswordChecker {
-    /// Random, so that a digest is worth nothing outside this process.
+    /// The key of the digests. It is random, so that a digest is worth nothing outside this process.
     key: hmac::Key,
     /// The digest of each user's last correct password together with its hash.
     correct: Mutex<BTreeMap<String, hmac::Tag>>,
@@ -84,7 +84,7 @@ impl PasswordChecker {
         let hash = Arc::clone(hash);
         let compared = spawn_blocking(move || {
             let is_correct = bcrypt::verify(password.expose_secret(), hash.expose_secret()).unwrap_or(false);
-            // Not earlier, even if the client has disconnected.
+            // The permits are held until bcrypt has ended, even if the client has disconnected.
             drop((permit, waiting));
             is_correct
         });

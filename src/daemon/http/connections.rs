@@ -17,7 +17,8 @@ use tokio::time::{Instant, timeout};
 use rce_cluster::model::log_message;
 use rce_polling::config::Web;
 
-/// A client with fewer connections never loses one that has an open request. One with more loses the sixteenth part of them.
+/// The number of connections from which a client can lose one with an open request at the connection limit. Such a client loses
+/// one for each 16 that it has: with 48 connections, it loses 3.
 const MANY_CONNECTIONS: usize = 16;
 
 /// How many connections there may be, and how long each may take.
@@ -76,7 +77,7 @@ struct RequestTimes {
     last_end: Option<Instant>,
 }
 
-/// What a connection is doing. In this order unused ones are closed at the connection limit.
+/// What a connection is doing. At the connection limit, a `New` connection is closed before an `Idle` one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
     /// It has had no request yet.
@@ -127,8 +128,11 @@ impl ConnectionTable {
         self.connections.len() >= self.limits.max_connections
     }
 
-    /// Closes connections to make room for others: the oldest ones of the client with the most, if it has many, so that no client
-    /// can keep others out. Otherwise the one that has been unused for longest, if there is one.
+    /// Closes connections to make room for new ones.
+    ///
+    /// If the client with the most connections has many, it loses its oldest ones, so that no client can keep others out.
+    /// Otherwise one connection without an open request is closed: one that never had a request, or else the one that is idle for
+    /// longest.
     pub(super) fn make_room(&self) {
         let mut counts = BTreeMap::new();
         for connection in &self.connections {
@@ -145,7 +149,7 @@ impl ConnectionTable {
             candidates.sort_by_key(|(phase_and_since, _)| *phase_and_since);
         }
 
-        // Several at once, because such a client may connect again and again, and others wait meanwhile.
+        // A client with many connections loses several at once, because it may connect again and again while others wait.
         for (_, connection) in candidates.iter().take((count / MANY_CONNECTIONS).max(1)) {
             tracing::debug!(client = %connection.client, "connection limit reached, closing an HTTP connection");
             connection.task.abort();

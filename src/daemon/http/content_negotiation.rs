@@ -4,8 +4,8 @@ use axum::http::{HeaderMap, HeaderName, header};
 
 use rce_output::metrics::ExpositionFormat;
 
-/// The format of `/metrics` for this client. OpenMetrics if it names that and prefers nothing else, otherwise text, even if
-/// it accepts neither: a scraper can use text better than an error 406.
+/// Chooses the format of `/metrics` for a client: OpenMetrics if the client accepts it and does not prefer text, otherwise text.
+/// A client that accepts neither gets text, too, which a scraper can use better than an error 406.
 pub(super) fn metrics_format(headers: &HeaderMap) -> ExpositionFormat {
     let accept = AcceptHeader::parse(headers, header::ACCEPT);
     let openmetrics = accept.quality(&["application/openmetrics-text", "application/*"], "1.0.0");
@@ -43,7 +43,7 @@ struct Range<'a> {
 }
 
 impl<'a> Range<'a> {
-    /// `None` for an empty item, and for one with an invalid weight.
+    /// Parses one item of a header; `None` for an empty item, and for one with an invalid weight.
     fn parse(item: &'a str) -> Option<Self> {
         let mut parts = split(item, ';');
         let name = parts.next().filter(|name| !name.is_empty())?;

@@ -48,7 +48,8 @@ struct CachedBody {
     made: Option<Instant>,
     contents: Contents,
     body: Body,
-    /// Stays empty for a body that is not compressed: the text of these metrics would take ten times the memory.
+    /// The compressed text of the metrics that have not changed. It stays empty for a body that is not compressed, where the text
+    /// would take ten times the memory.
     unchanged: UnchangedMetrics,
 }
 
@@ -68,7 +69,8 @@ impl MetricsSource {
         registry
     }
 
-    /// `old_bytes` is the size of the same body last time, or 0: a buffer that grows step by step leaves holes in the heap.
+    /// Writes the body without compression. `old_bytes` is the size of the same body last time, or 0. The buffer begins with that
+    /// size, because one that grows step by step leaves holes in the heap.
     fn write_text(&self, set: SeriesSet, format: ExpositionFormat, old_bytes: usize) -> io::Result<Body> {
         let mut text = String::with_capacity(old_bytes.next_power_of_two());
         let own = self.own_registry(set);
@@ -79,7 +81,7 @@ impl MetricsSource {
         Ok(Body::from_text(text))
     }
 
-    /// The same with compression.
+    /// Writes the compressed body, and reuses the parts in `unchanged`. `old_bytes` is the size of the same body last time, or 0.
     fn write_gzip(
         &self,
         set: SeriesSet,
@@ -126,7 +128,7 @@ impl MetricsCache {
             let nodes = source.results.iter().map(|result| result.view.members.len()).sum();
             let CachedBody { body: old_body, mut unchanged, .. } = std::mem::take(&mut *cached);
             let old_bytes = old_body.bytes.len();
-            // The new body can take its memory.
+            // The old body is dropped first, so that the new body can take its memory.
             drop(old_body);
 
             let make = move || {

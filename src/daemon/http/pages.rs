@@ -72,7 +72,7 @@ struct ClusterPath {
     name: String,
 }
 
-/// That of the cluster in the path.
+/// Extracts the newest result of the cluster that the path names.
 impl FromRequestParts<Arc<AppState>> for LatestResult {
     type Rejection = Response;
 
@@ -84,7 +84,7 @@ impl FromRequestParts<Arc<AppState>> for LatestResult {
     }
 }
 
-/// There is no cluster or check of the name in the path.
+/// The response 404 for a path with an unknown name. `what` is the kind of thing that was not found, such as a cluster.
 fn not_found(what: &str) -> Response {
     (StatusCode::NOT_FOUND, format!("404: there is no {what} of this name\n")).into_response()
 }

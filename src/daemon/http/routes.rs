@@ -29,7 +29,7 @@ const RELOAD_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Addresses {
     pub(super) client: IpAddr,
-    /// The one that the client connected to, if the system tells.
+    /// The address that the client connected to; `None` if the system does not report it.
     pub(super) server: Option<SocketAddr>,
 }
 

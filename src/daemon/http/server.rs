@@ -74,7 +74,7 @@ pub async fn serve(
             let router = router.clone();
             connections.open(client.ip(), async move |requests| {
                 if let Err(error) = serve_client(stream, client, &app, router, requests).await {
-                    // Errors are the client's.
+                    // These errors are caused by the client, so they are only debug messages.
                     tracing::debug!(%client, %error, "HTTP connection ended");
                 }
             });
@@ -170,7 +170,8 @@ async fn serve_requests(
             request.extensions_mut().insert(addresses);
             let response = router.call(request.map(Body::new));
             async move {
-                // Otherwise 16 requests that have arrived together would be answered before other clients have their turn.
+                // Lets other clients have their turn. Otherwise 16 requests that have arrived together would all be answered
+                // first.
                 yield_now().await;
                 let response = response.await?;
                 // HTTP/2 does not send this header.

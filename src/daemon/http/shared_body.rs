@@ -59,7 +59,7 @@ impl SharedBody {
             return Ok(made.body.clone());
         }
 
-        // The thread has the lock, so its work is kept if this client gives up.
+        // The lock moves to the thread that makes the body, so the body is kept even if this client gives up.
         let work = move || {
             let body = Body::new(make(), gzip).map_err(|_| BodyError)?;
             *last = Some(MadeBody {

@@ -13,8 +13,8 @@ pub(super) struct UnchangedMetrics(Vec<Option<LastSamples>>);
 #[derive(Debug)]
 struct LastSamples {
     hash: u64,
-    /// `None` if the samples differed from those before them. Such metrics are compressed together, which is faster and gives
-    /// fewer bytes.
+    /// The compressed text of the metric; `None` if its samples had changed in that scrape. Changed metrics are compressed
+    /// together, which is faster and gives fewer bytes.
     text: Option<CompressedPart>,
 }
 

@@ -28,13 +28,14 @@ use rce_polling::poll::{Poller, PollerContext};
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
-/// A distant cluster gets the time of so many round trips more, in all and for each owner of slots, up to a limit.
+/// The round trips that are added to `KEY_COUNT_TIMEOUT` for a distant cluster. The first number counts round trips to the
+/// slowest owner of slots, and the second round trips to each owner. The resulting time has an upper limit.
 const KEY_COUNT_ROUND_TRIPS: (u32, u32) = (60, 20);
 const MAX_KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Number of counts that must find orphaned keys.
+/// The most key counts that `check` needs to confirm orphaned keys, whatever the configuration demands.
 const MAX_KEY_COUNTS: u32 = 2;
-/// Seconds for which no key of an open slot must move.
+/// The most seconds for which `check` watches an open slot. If no key moves in that time, the migration counts as stalled.
 const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 
 /// The width of the brief report if neither a terminal nor `COLUMNS` has one.

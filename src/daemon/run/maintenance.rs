@@ -114,7 +114,7 @@ fn list_unknown(results: &[PollResult], names: &NodeNames) -> Vec<String> {
     unknown
 }
 
-/// No if there is any no, yes if all are.
+/// Combines answers: no if any is no, yes if all are yes, and otherwise "cannot tell".
 fn worst(verdicts: impl Iterator<Item = Answer>) -> Answer {
     verdicts
         .max_by_key(|verdict| (*verdict == Answer::No, *verdict != Answer::Yes))

@@ -7,13 +7,14 @@ use std::io::{self, ErrorKind, Write};
 use super::exit_code::CLOSED_PIPE;
 use rce_cluster::model::control_characters::{escape_in_json, replace_in_lines};
 
-/// Writes `text` to standard output and returns the exit code: `done`; or, without a message, that for a closed pipe, as
-/// with `| head`; or `failed`, with the reason on standard error.
+/// Writes `text` to standard output, and returns the exit code. That is `done` after a success. After an error it is `failed`,
+/// and the reason goes to standard error. A closed pipe, as with `| head`, has an exit code of its own and no message.
 pub fn print(text: &str, done: u8, failed: u8) -> u8 {
     print_with_colours(&replace_in_lines(text), done, failed)
 }
 
-/// The same for a text with sequences for colours. The code that has added them must have replaced all other control characters.
+/// Like [`print()`], for a text with sequences for colours. The code that has added them must have replaced all other control
+/// characters.
 #[doc(hidden)]
 pub fn print_with_colours(text: &str, done: u8, failed: u8) -> u8 {
     let mut out = io::stdout().lock();

@@ -59,7 +59,7 @@ pub enum FileError {
     Panicked,
 }
 
-/// Adds to an error of the system what was tried.
+/// Returns a function that adds the failed action and its path to an error of the system.
 fn cannot(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> FileError {
     move |error| FileError::System { action, path: path.to_owned(), error }
 }
@@ -165,12 +165,13 @@ impl StateFile {
         Ok(())
     }
 
-    /// `None` if there is no file.
+    /// Reads the state, and when it was saved; `None` if there is no file.
     fn read(&self) -> Result<Option<(SavedState, WallTime)>, FileError> {
         read_state(&self.path("json"))
     }
 
-    /// Renames the file. A newer one has a name of its own, so that no damaged one replaces it.
+    /// Renames a file that cannot be used. The file of a newer version gets the ending `.newer`, so that no damaged file replaces
+    /// it.
     fn set_aside(&self, error: &FileError) -> Result<(), FileError> {
         let is_newer = matches!(error, FileError::Content(StateError::Newer(_)));
         let path = self.path("json");

@@ -20,12 +20,12 @@ struct KnownFile {
     path: PathBuf,
     stem: String,
     identity: StateIdentity,
-    /// The stems of the configured clusters that have one of its seeds.
+    /// The file stems of the configured clusters that share a seed with this file.
     wanted_by: Vec<String>,
 }
 
 impl KnownFile {
-    /// Whether the cluster of its name is configured, and still has one of its seeds.
+    /// Whether the cluster that the file is named after is configured, and still shares a seed with the file.
     fn is_in_use(&self) -> bool {
         self.wanted_by.contains(&self.stem)
     }

@@ -20,7 +20,8 @@ use rce_trackers::node_states::ChangedSetting;
 /// Shortest time between two saves. It is a little less than the default poll interval, because polls start early or late.
 const MIN_PAUSE: Duration = Duration::from_millis(4500);
 
-/// The same for each node of a large cluster, whose file is larger and changes more often.
+/// Shortest time between two saves, for each node of a cluster. A large cluster has a larger file, which changes more often.
+/// Example: 500 nodes give 15 s.
 const PAUSE_PER_NODE: Duration = Duration::from_millis(30);
 
 /// Longest time between two saves, unless the poll interval is longer.
@@ -29,7 +30,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(180);
 /// Time between two saves while requests fail, so that a killed exporter loses little of their record.
 const PAUSE_DURING_HARM: Duration = Duration::from_secs(15);
 
-/// A save that still runs counts as failed each time that this has passed.
+/// Time after which a save that still runs counts as failed. It counts again whenever this time has passed once more.
 const MAX_SAVE_TIME: Duration = Duration::from_secs(30);
 
 /// How the last save has ended.
@@ -54,7 +55,7 @@ pub(super) enum SaveAction {
 pub(super) struct Facts {
     events: Arc<EventLog>,
     due_alerts: Vec<(&'static str, Severity, AlertPlace)>,
-    /// Outdated numbers would hide a loss, or report one that did not happen.
+    /// The number of keys of each node. Outdated numbers would hide a loss, or report one that did not happen.
     keys: BTreeMap<NodeId, u64>,
     persistence: BTreeMap<NodeId, Persistence>,
     changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,

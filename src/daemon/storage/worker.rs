@@ -97,7 +97,7 @@ impl StorageWorker {
                 let ids = loaded.as_ref().map(|loaded| loaded.node_ids.clone()).unwrap_or_default();
                 self.loaded_ids.insert(Arc::clone(&cluster.name), ids);
                 if let Some(loaded) = loaded {
-                    // The start may have gone on without it.
+                    // The receiver may be gone, because the start does not wait for the disk beyond its timeout.
                     drop(reply.send(Box::new(loaded)));
                 }
             }
@@ -146,7 +146,7 @@ impl StorageWorker {
     }
 }
 
-/// The state of one cluster must not end the thread that saves all others.
+/// Turns a panic in `work` into an error. The state of one cluster must not end the thread that saves all others.
 fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, FileError> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|_| FileError::Panicked)
 }

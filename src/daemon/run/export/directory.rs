@@ -30,7 +30,7 @@ const RELEASED_HASHES: &str = include_str!("released_hashes.txt");
 pub(super) struct ExportRecord {
     version: u32,
     pub(super) options: Options,
-    /// The hash of the content that it had for each file, also if it has kept the user's.
+    /// The hash of the content that `export` had for each file. It is recorded even if the user's version of the file was kept.
     hashes: BTreeMap<String, String>,
 }
 

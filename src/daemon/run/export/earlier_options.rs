@@ -30,7 +30,8 @@ impl EarlierFiles {
         Self { prometheus: read_yaml(prometheus), migration: read_yaml(migration), config }
     }
 
-    /// Sets the options that are not set yet. The exporter's configuration counts only if the file of an option does not show it.
+    /// Fills in the options that are not set yet from the earlier files. The earlier configuration of the exporter is used only
+    /// for an option that the other files do not show.
     pub(super) fn complete(&self, mut options: Options) -> Options {
         let configured = self.config.as_ref().map(Options::from_config).unwrap_or_default();
         let target = self.find_target().or(configured.target).filter(|target| target != DEFAULT_TARGET);
@@ -53,7 +54,7 @@ impl EarlierFiles {
     fn find_target(&self) -> Option<String> {
         let job = self.prometheus["scrape_configs"].as_array()?.iter().find(|job| job["job_name"] == JOB)?;
         let target = job["static_configs"][0]["targets"][0].as_str()?;
-        // It becomes part of a printed shell command.
+        // The target becomes part of a printed shell command, so only the characters of an address are accepted.
         let is_address = target.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:[]%".contains(c));
         (is_address && !target.is_empty()).then(|| target.to_owned())
     }

@@ -22,7 +22,8 @@ const OTHER_JOB: &str = r#"
       - { target_label: job, replacement: redis-cluster }
 "#;
 
-/// Limits the one job at the end of the example to the series for the rules, and adds the second job, as far as `scrape` asks for it.
+/// Adapts the example configuration of Prometheus to `scrape`. `Rules` limits its job to the series that the alert rules read.
+/// `Split` also adds a second job for the other series.
 pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> String {
     let parameter = "\n    # Only the series that the alert rules read.\n    params: { series: [rules] }";
     let limited = example.replace(TARGETS, &format!("{parameter}{TARGETS}"));
