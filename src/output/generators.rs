@@ -50,7 +50,7 @@ pub fn acl_line(since: &[&str]) -> String {
     format_acl_line(&list_acl_rules(since))
 }
 
-/// The same without CONFIG GET, whose permission also reads the servers' passwords.
+/// The command of [`acl_line`] without CONFIG GET, whose permission also reads the servers' passwords.
 pub fn acl_line_without_settings(since: &[&str]) -> String {
     let mut rules = list_acl_rules(since);
     rules.retain(|rule| *rule != CommandId::ConfigGet.definition().acl_rule);

@@ -14,21 +14,23 @@ const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";
 /// The expression of an ordinary alert.
 const IS_DUE: &str = "max by (ALERT_LABELS) (DECISIONSWHILE_INHIBITED) == 1";
 
-/// The last decision in each series. The 0 of a series that is gone stands inside the subquery, so that its alert cannot return.
-/// `1*` removes the name of the metric, which that 0 lacks, too.
+/// The expression for the last decision in each series. A series that is gone gets a 0 once an exporter reports an end in its
+/// cluster. That 0 stands inside the subquery, so that the alert cannot return. `1*` removes the name of the metric, because the
+/// 0 has no name either.
 const DECISIONS: &str = "last_over_time(SERIES[40s])
             or last_over_time((1*SERIES or 0*last_over_time(SERIES[WINDOW])
               and on (redis_cluster) ANY_END)[WINDOW:15s])";
 
-/// The 0 that ends a P1 of another exporter. Its series is not new, because the first polls of an exporter can miss a problem. So a
-/// P1 also ends after its symptoms, and none of them is sent alone.
+/// The expression for a 0 that may end the P1 of another exporter. The series of that 0 must have existed a minute ago, because
+/// the first polls of an exporter can miss a problem. So a P1 also ends after its symptoms, and no symptom is sent alone.
 const SETTLED_END: &str = "(SERIES == 0 and SERIES offset 1m)";
 
 /// The last decisions of a check that takes no part in inhibition. Its alert mutes nothing, so it may outlast its exporter.
 const PLAIN_DECISIONS: &str = "last_over_time(SERIES[40s])
             or last_over_time(max by (ALERT_LABELS) (SERIES)[WINDOW:15s])";
 
-/// Keeps an alert from expiring while Alertmanager would drop its end. A ruler without `ALERTS` loses only that.
+/// Keeps an alert from expiring while an alert of its causes exists, because Alertmanager would then drop its end. On a ruler
+/// without the series `ALERTS`, this part has no effect, and the rest of the rule still works.
 const WHILE_INHIBITED: &str = r#"
             or ALERTS{check="CODE"} and on (redis_cluster) ALERTS{check=~"CAUSES"} unless on (redis_cluster) SERIES == 0"#;
 
@@ -40,7 +42,8 @@ const ALIAS_EXPRESSION: &str = r#"# An exporter that has never seen a shard aliv
             * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[INHERITED_AGE])
               or label_replace(last_over_time(SERIES[LONGER_WINDOW]), "alias", "$1", "redis_shard", "(.*)")) ^ 0WHILE_INHIBITED) == 1"#;
 
-/// The expression of an alert that shares its page. Its label must outlast the alert, which would otherwise begin again without it.
+/// The expression of an alert that shares its page with the alert of another check. Its label `related_check` must last as long
+/// as the alert. Otherwise the alert would begin again without that label.
 const RELATED_EXPRESSION: &str = r#"# The label related_check lets Alertmanager send one page for this alert and that of OTHER_CODE in the same shard.
         expr: |
           (IS_DUE)

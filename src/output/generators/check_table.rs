@@ -15,8 +15,9 @@ use rce_diagnosis::checks::{CHECKS, Check};
 /// The most clusters that a cell names for one value. The list at the end has all of them.
 const MAX_NAMED: usize = 5;
 
-/// Enclose a generated table in the reference. The line of the first mark has the codes of its checks.
+/// Begins a generated table in the reference. The codes of the table's checks follow on the same line.
 const TABLE_START: &str = "<!-- checks: ";
+/// Ends a generated table.
 const TABLE_END: &str = "<!-- end: checks -->";
 
 /// What the configuration of one cluster sets for the checks.

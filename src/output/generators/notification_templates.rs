@@ -104,8 +104,8 @@ const LIST_OTHERS: &str = r#"{{- $tally := "" }}{{ $previous := "" }}
   {{- with $clusters }}{{ $text = print $text "\n" $heading ": " (slice . 2) }}{{ end }}
 {{- end }}"#;
 
-/// The first line for PagerDuty, which counts the alerts. Alertmanager 0.30 and later turn a detail into an object if it is YAML. After
-/// a line without a colon it is none.
+/// The first line for PagerDuty, which counts the alerts. Alertmanager 0.30 and later turn a detail into an object if it is YAML.
+/// This line has no colon, so the text cannot be read as a YAML object.
 const COUNT_ALERTS: &str = r#"{{- $firing := "" }}{{ $ending := "" }}
 {{- range .Alerts.Firing }}
   READ_STATE

@@ -40,7 +40,8 @@ pub fn operator_config() -> anyhow::Result<String> {
     Ok(format!("{file:#}\n"))
 }
 
-/// An AlertmanagerConfig cannot load a file with templates, so each field has the text of its template.
+/// Converts the fields of a service for the chart. An AlertmanagerConfig cannot load a file with templates, so each field has the
+/// text of its template.
 fn convert_integration(integration: &Integration) -> anyhow::Result<Value> {
     let templates = list_templates();
     let fields = integration.format_fields(true, |name| {

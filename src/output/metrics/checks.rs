@@ -124,7 +124,7 @@ const TEXT_LABELS: [&str; 9] = [
 /// The labels of an alert. The alert rules match the series of both metrics by them.
 const ALERT_LABELS: [&str; 5] = ["check", "priority", "severity", "redis_shard", "redis_node"];
 
-/// The same, followed by those of its cluster.
+/// The labels of an alert, followed by the labels of its cluster by which it is routed.
 const ROUTED_ALERT_LABELS: [&str; 7] = {
     let ([check, priority, severity, shard, node], [owner, environment]) =
         (ALERT_LABELS, ClusterLabels::NAMES);

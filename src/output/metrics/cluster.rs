@@ -251,7 +251,8 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
-/// The voting primaries that the exporter reaches; `None` if they are too few, while the cluster itself has a quorum.
+/// Counts the voting primaries that the exporter reaches. Returns `None` if they are fewer than a quorum, although the cluster
+/// itself has a quorum.
 fn count_reachable_votes(result: &PollResult) -> Option<SampleValue> {
     let view = &result.view;
     let votes = view.count_reachable_voting_primaries();
@@ -263,17 +264,19 @@ fn count_reachable_votes(result: &PollResult) -> Option<SampleValue> {
     Some(sample)
 }
 
-/// A value of the topology, which stays as it was last seen while no node replies.
+/// Returns the value if a node replies, or a node table is known. So a value of the topology stays as it was last seen while no
+/// node replies.
 fn if_ever_seen(result: &PollResult, value: usize) -> Option<SampleValue> {
     (result.view.reference_table.is_some() || result.view.has_reply()).then(|| value.into())
 }
 
-/// A value that needs a node table of this poll.
+/// Returns the value only if this poll has read a node table.
 pub(super) fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) -> Option<SampleValue> {
     (!result.view.node_tables.is_empty()).then(|| value.into())
 }
 
-/// A count of what any node can report. Like a clear check, a 0 needs the replies of a majority.
+/// Returns a count of something that any node can report. A count of 0 is returned only if a majority has replied, as a clear
+/// check needs it, too.
 fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
     if count == 0 && !result.has_majority {
         return None;

@@ -17,7 +17,7 @@ const MAX_SAMPLES_PER_NODE: usize = 2048;
 /// What happens to samples of a node that have the same labels as an earlier one, or that exceed [`MAX_SAMPLES_PER_NODE`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Duplicates {
-    /// They are left out, as the reply to a scrape requires.
+    /// Such samples are left out, as the reply to a scrape requires.
     Dropped,
     /// They stay. For a hash of the samples, the search for duplicates would take longer than the hash itself.
     Kept,

@@ -28,7 +28,7 @@ pub enum SampleValue {
 }
 
 impl SampleValue {
-    /// Adds it to a hash. Equal numbers of different variants differ, as their texts do.
+    /// Adds the value to a hash. Equal numbers of different variants differ, as their texts do.
     #[inline]
     pub(super) fn add_to_hash(self, hash: &mut impl Hasher) {
         let (variant, bits) = match self {

@@ -154,7 +154,7 @@ fn emit_problems(result: &PollResult, emit: &mut EmitSample<'_>) {
             ("position", &problem.position),
             ("redis_node", &problem.node),
             ("headline", &problem.message.headline),
-            // A table cannot show code.
+            // The backquotes are removed, because a table in Grafana cannot show code.
             ("first_step", &problem.message.first_step.replace('`', "")),
         ];
         emit(&labels, result.view.wall_clock.to_wall_time(problem.since).as_seconds().round().into());

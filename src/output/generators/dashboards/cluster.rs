@@ -132,8 +132,8 @@ fn build_problem_table() -> Panel {
         .label("Runbook", 190, RUNBOOK_LINK, "check")
 }
 
-/// The last text of each check whose end an exporter has seen, and the last time of that text. A check that has ended as a consequence
-/// is left out.
+/// The query for the problems that have ended. It returns the last text of each check whose end an exporter has seen, and the
+/// time at which that text was last seen. A check that has ended as a consequence is left out.
 fn find_ended_problems() -> String {
     let texts = "@problem_start_timestamp_seconds";
     let last_seen =
@@ -230,7 +230,8 @@ fn build_node_table() -> Panel {
 const AVAILABILITY: Style =
     COUNT.states(&[("0", "down", "orange"), ("1", "up", "green"), ("2", "unknown", "purple")]);
 
-/// Prometheus sorts series by their labels, in the order of the alphabet. So the label `alert` puts P1 first.
+/// The query for the firing checks in a timeline. Prometheus sorts series alphabetically by their labels, so the added label
+/// `alert`, which begins with the severity, puts P1 first.
 fn find_firing_checks() -> String {
     let firing = SCOPE.best_peak("severity, check", "@finding");
     format!(r#"{CHECK_FIRES} * label_join({firing}, "alert", " ", "severity", "check")"#)

@@ -7,8 +7,9 @@ use super::style::*;
 /// The observed slots per second. Each window looks ahead, so that the newest minutes are in as many windows as the others.
 const OBSERVED: &str = "rate(@slots_observed_seconds_total[5m] offset -5m)";
 
-/// The unserved share of 30 days. It adds up short windows, because `increase` over 30 days is wrong for exporters that replace each
-/// other. It prefers an exporter that has observed the whole window, because another one can count the same outage afterwards.
+/// The query for the share of slot time that was not served in 30 days. It adds up short windows, because `increase` over 30 days
+/// is wrong for exporters that replace each other. It prefers an exporter that has observed the whole window, because another one
+/// can count the same outage afterwards.
 fn measure_unserved_share() -> String {
     let unserved = "sum by (job, instance) (rate(@slots_unserved_seconds_total[5m] offset -5m))";
     let once =

@@ -11,7 +11,8 @@ const SCOPE: DashboardScope = DashboardScope::Fleet;
 /// 1 for each cluster, also for an hour after its last exporter has stopped.
 const KNOWN: &str = "group by (redis_cluster) (last_over_time(@up[1h]))";
 
-/// It selects no cluster, because none can be selected while all exporters are down.
+/// The query that counts the exporters that are down. It does not filter by cluster, because no cluster can be selected while all
+/// exporters are down.
 const EXPORTERS_DOWN: &str = r#"sum(min by (instance) (up{job=~"$job"} and on (job)
 (present_over_time(rediscluster_up{job=~"$job"}[1h]) or present_over_time(rediscluster_up{job=~"$job"}[1w:1h]))) == bool 0)"#;
 
@@ -25,7 +26,8 @@ pub(super) fn list_sections() -> Vec<Section> {
     ]
 }
 
-/// Adds up minutes, because `increase` over the whole range is wrong for exporters that replace each other.
+/// The query for the failovers in the time range. It adds up single minutes, because `increase` over the whole range is wrong for
+/// exporters that replace each other.
 fn count_failovers() -> String {
     let in_a_minute = count_events(CLUSTER, "@failovers_total").replace("$__interval", "1m");
     format!("sum_over_time({in_a_minute}[$__range:1m]) or 0 * max by (redis_cluster) (@failovers_total)")

@@ -73,7 +73,8 @@ fn list_links(scope: DashboardScope) -> Value {
     let status = json!({ "type": "link", "title": "Status page", "icon": "doc", "includeVars": false, "targetBlank": true, "url": page,
         "tooltip": "The exporter's own page: evidence, slot map, who sees whom, commands to run" });
 
-    // The fleet gets no cluster, so that it shows all. It passes none on, because the other dashboards have no "All".
+    // A link to the fleet has no cluster, so that the fleet shows all. A link from the fleet has none either, because the other
+    // dashboards have no choice "All".
     let cluster = "&${redis_cluster:queryparam}";
     match scope {
         DashboardScope::Fleet => json!([link_to("Cluster", ""), link_to("Node", ""), status]),
@@ -135,7 +136,8 @@ fn build_variable(name: &str, label: &str, query: &str) -> Value {
         "hide": 0, "includeAll": false, "multi": false, "options": [], "refresh": 2, "regex": "", "sort": 1 })
 }
 
-/// Without a value of its own, "All" stands for the listed values.
+/// Lets a variable have several values, and selects "All". `all` is the value of that choice; with `None` it stands for the
+/// listed values.
 fn allow_several(mut variable: Value, all: Option<&str>) -> Value {
     variable["current"] = json!({ "selected": true, "text": ["All"], "value": ["$__all"] });
     variable["includeAll"] = true.into();

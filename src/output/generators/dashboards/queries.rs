@@ -21,7 +21,8 @@ impl DashboardScope {
         }
     }
 
-    /// Grafana escapes regular expressions only in variables that can have several values.
+    /// The matcher for the selected cluster. Only the fleet uses a regular expression, because Grafana escapes one only in
+    /// variables that can have several values.
     pub(super) fn match_cluster(self) -> &'static str {
         if self == Self::Fleet {
             r#"redis_cluster=~"$redis_cluster""#
@@ -69,12 +70,12 @@ impl DashboardScope {
         }
     }
 
-    /// The highest value since the previous point, according to the exporters that saw best at that time.
+    /// The highest value since the previous point, according to the exporters that had the best view of the cluster at that time.
     pub(super) fn best_peak(self, by: &str, gauge: &str) -> String {
         format!("max_over_time({}{HALF_MINUTES})", max(by, self.keep_best_of_half_minute(gauge)))
     }
 
-    /// The highest value of each of the exporters that saw best in the last half minute.
+    /// The highest value of the last half minute, from each exporter that had the best view of the cluster.
     pub(super) fn keep_best_of_half_minute(self, gauge: &str) -> String {
         self.keep_best_by(&format!("({})", read_half_minute("max", gauge)), "min_over_time(@view_rank[1m])")
     }
@@ -151,7 +152,8 @@ pub(super) fn agreed_dip(by: &str, gauge: &str) -> String {
     format!("min_over_time({}{HALF_MINUTES})", max(by, seen))
 }
 
-/// With one scrape a minute, half a minute can have no sample.
+/// The `extreme` (`min` or `max`) of a gauge in the last half minute. It falls back to the last sample, because with one scrape a
+/// minute, half a minute can have none.
 fn read_half_minute(extreme: &str, gauge: &str) -> String {
     format!("{extreme}_over_time({gauge}[30s]) or {gauge}")
 }
@@ -183,8 +185,8 @@ pub(super) fn present_rate(by: &str, counter: &str) -> String {
     rate_within("1m", by, counter)
 }
 
-/// With slow scrapes, the window has only one sample, and the last two samples give the rate. That needs a series that still
-/// exists: otherwise a dead node would get its last rate back.
+/// The rate of a counter in a `window`. With slow scrapes, the window has only one sample, and the last two samples give the rate
+/// instead. The series must still exist for that: otherwise a dead node would get its last rate back.
 fn rate_within(window: &str, by: &str, counter: &str) -> String {
     max(by, format!("rate({counter}[{window}]) or irate({counter}[3m]) and {counter}"))
 }

@@ -163,7 +163,7 @@ impl Style {
     }
 }
 
-/// A whole number has no decimals, as in the files that Grafana and jsonnet write.
+/// Converts a number to JSON. A whole number gets no decimals, as in the files that Grafana and jsonnet write.
 pub(super) fn to_number(value: f64) -> Value {
     if value.fract() == 0.0 { (value as i64).into() } else { value.into() }
 }

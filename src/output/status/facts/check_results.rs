@@ -17,7 +17,8 @@ pub(in crate::status) struct ReportedFinding<'a> {
     pub(in crate::status) cause: Option<&'static str>,
     /// The finding whose steps come first: its root cause, or itself.
     pub(in crate::status) root: &'a Finding,
-    /// Whether another finding explains it. If not, it has a `cause` only while its steps must wait for those of that check.
+    /// Whether another finding explains this one. A finding that is no consequence has a `cause` only while its steps must wait
+    /// for the steps of that check.
     pub(in crate::status) is_consequence: bool,
     pub(in crate::status) steps: Vec<MarkedStep>,
     pub(in crate::status) last_resort: Option<LastResort>,

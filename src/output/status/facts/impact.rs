@@ -33,7 +33,7 @@ fn describe_impact(result: &PollResult, impact: &Impact) -> String {
     impact.to_string()
 }
 
-/// The impact of a finding, unless it is that on the whole cluster, which is shown above all findings.
+/// The impact of a finding; `None` if it is the impact on the whole cluster, which is shown above all findings.
 pub(in crate::status) fn find_own_impact(result: &PollResult, finding: &Finding) -> Option<Impact> {
     finding
         .impact

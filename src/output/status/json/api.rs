@@ -28,7 +28,8 @@ pub fn render_clusters(clusters: &[ClusterStatus<'_>]) -> Json {
     wrap_clusters(clusters.iter().map(summary_to_json).collect())
 }
 
-/// The macro `json!` would copy the clusters, which take tens of megabytes in a large outage.
+/// Builds the reply with the version and the clusters. It does not use `json!`, which would copy the clusters: they take tens of
+/// megabytes in a large outage.
 fn wrap_clusters(clusters: Vec<Json>) -> Json {
     Json::from_iter([("version", Json::from(VERSION)), ("clusters", clusters.into())])
 }

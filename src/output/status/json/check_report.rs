@@ -36,7 +36,7 @@ pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
         "notes": result.notes.iter().map(note_to_json).collect::<Vec<_>>(),
     });
 
-    // The macro would copy them.
+    // `json!` would copy the findings, so they are moved in afterwards.
     cluster["findings"] = findings;
     add_labels(&mut cluster, &result.labels);
     cluster

@@ -7,7 +7,8 @@ use crate::status::facts::shard_row::{ShardRow, list_rows};
 use crate::status::facts::shards::group_by_shard;
 use rce_trackers::load::{Figure, STEP_SECONDS, ShardSeries};
 
-/// Returns the text of the reply. Each shard becomes text by itself: as values, 500 shards would take ten megabytes.
+/// Returns the text of the reply. Each shard is turned into text separately, because 500 shards would take ten megabytes as JSON
+/// values.
 pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String {
     let series = status.result.map(|result| &result.history.shard_series);
     let steps = series.map_or(0, ShardSeries::count_steps);

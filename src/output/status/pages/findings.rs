@@ -38,7 +38,7 @@ const MAX_EVIDENCE_ENTRIES: usize = 16;
 /// Maximum number of commands shown per finding.
 const MAX_COMMANDS: usize = 12;
 
-/// Follows a list with a restore.
+/// The remark below the steps of a P1 or P2, if one of them is a restore.
 const STEPS_STAY: &str =
     "The last steps stay on this page when the finding ends. The exporter cannot see saves and restores.";
 
@@ -218,7 +218,8 @@ impl FindingsSection<'_> {
     }
 }
 
-/// Renders steps as the items of a list. A hold is ticked off. Other steps leave the list when the servers show their result.
+/// Renders steps as the items of a list. A step that sets a hold gets a tick when the servers show that hold. Other steps leave
+/// the list when the servers show their result.
 fn render_step_items(steps: &[MarkedStep], view: &ClusterView) -> Markup {
     html! {
         @for marked in steps {

@@ -61,7 +61,7 @@ impl<'a> Headline<'a> {
         }
     }
 
-    /// How many of so many problems it does not describe.
+    /// Counts the problems that the headline does not describe. `problems` is the number of all.
     pub(super) fn count_others(&self, problems: usize) -> usize {
         problems - usize::from(matches!(self, Self::Finding(_)))
     }

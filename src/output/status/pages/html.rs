@@ -142,7 +142,7 @@ pub(super) fn render_duration(since: MonotonicTime, now: Now) -> Markup {
     html! { "for " time datetime=(utc) title=(utc) { (format_seconds(age)) } }
 }
 
-/// Begins a step whose result the servers show.
+/// Renders the mark "Done", which begins a step whose result the servers show.
 pub(super) fn render_tick() -> Markup {
     html! { b.tick { "✓ Done." } " " }
 }

@@ -88,8 +88,8 @@ fn rank(row: &ShardRow<'_>) -> impl Ord + use<> {
     std::cmp::Reverse((fails_now, tenths(peak(Figure::Busy).max(failed)), peak(Figure::Requests) as u64))
 }
 
-/// The value at the top of the charts of each figure. All shards have the same, so that a hot one stands out. The least values
-/// keep noise flat.
+/// The value at the top of the charts of each figure. All shards have the same scale, so that a hot shard stands out. Each scale
+/// has a minimum, such as 10 requests per second, so that noise stays flat.
 fn find_scales(rows: &[ShardRow<'_>]) -> [f64; Figure::ALL.len()] {
     Figure::ALL.map(|figure| {
         let peaks = rows.iter().filter_map(|row| Point::find_peak(&row.points, figure));

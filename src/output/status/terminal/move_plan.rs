@@ -17,7 +17,7 @@ pub fn render_text(cluster: &str, plan: &MovePlan) -> String {
     render_text_with_names(cluster, plan, &ClusterView::default())
 }
 
-/// The same with the names of the pods or hosts in this view.
+/// Returns the plan as text, with the names that `view` has for the pods or hosts.
 #[doc(hidden)]
 pub fn render_text_with_names(cluster: &str, plan: &MovePlan, view: &ClusterView) -> String {
     write_to_string(|out| write_plan(out, cluster, plan, view))

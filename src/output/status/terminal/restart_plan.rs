@@ -12,7 +12,8 @@ pub fn render_text(cluster: &str, plan: &RestartPlan) -> String {
     write_to_string(|out| write_plan(out, cluster, plan))
 }
 
-/// Returns the next step as text: what is safe now. Without any, all nodes are restarted, or the first reason to wait.
+/// Returns the step that is safe now, as text. If there is none, the text states that all nodes are restarted, or gives the first
+/// reason to wait.
 pub fn render_next_step(cluster: &str, plan: &RestartPlan) -> String {
     let (heading, step) = match (&plan.steps[..], plan.blocked.first()) {
         ([], None) => return format!("{cluster}: all nodes are restarted\n"),

@@ -14,7 +14,8 @@ pub fn render_text(cluster: &str, answer: &StopAnswer) -> String {
     write_to_string(|out| write_answer(out, cluster, answer, &[]))
 }
 
-/// The same with the names of the nodes, and with the handovers as calls of `repair` if the nodes run in containers.
+/// Returns the answer as text, with the names of the pods or hosts. If the nodes run in containers, the handovers are calls of
+/// `repair`.
 #[doc(hidden)]
 pub fn render_text_with_names(cluster: &str, answer: &StopAnswer, view: &ClusterView) -> String {
     let repairs = list_named_handovers(answer, view);

@@ -55,7 +55,7 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
     })
 }
 
-/// Writes commands as indented code, which no character in them can end.
+/// Writes the steps that are still due after an incident. Commands become indented code, which no character in a command can end.
 fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> fmt::Result {
     let steps = incident.follow_ups.list_due();
     if !steps.is_empty() {

@@ -28,7 +28,7 @@ const MAX_UNFOLDED_MARKS: usize = 6;
 /// Number of letters that fit side by side above a chart.
 const MAX_LETTERS: f64 = 14.0;
 
-/// What a mark stands for, the most telling first: a change may be the cause of the findings.
+/// What a mark stands for, the most important first. A change comes first, because it may be the cause of the findings.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum MarkKind {
     Change,

@@ -86,7 +86,7 @@ impl<'a> Screen<'a> {
         self.add_hanging(start, &" ".repeat(display_width(start)), text);
     }
 
-    /// The same with an `indent` of its own for the lines after the first.
+    /// Adds a text and wraps it. The first line begins with `start`, and the others with `indent`.
     pub(super) fn add_hanging(&mut self, start: &str, indent: &str, text: &str) {
         let options = Options::new(self.width())
             .initial_indent(start)

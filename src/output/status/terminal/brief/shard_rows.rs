@@ -96,7 +96,7 @@ fn list_rows(result: &PollResult) -> Vec<Row<'_>> {
         let severity = severities.get(&*shard.name).copied();
 
         for node in shard.members.iter().map(|index| NodeFacts::new(result, *index)) {
-            // A pasted table that does not say whose it is has a row that only stands for that node.
+            // If a pasted table does not show which node it is from, that node is only a placeholder, and gets no row.
             if view.is_pasted && node.member.role.is_none() && node.memory_used.is_none() {
                 continue;
             }
