@@ -14,7 +14,7 @@ use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 /// The codes with which a node rejects the read of an exporter, the most likely first.
 const CODES_OF_REJECTED_READS: [&str; 2] = ["ASK", NOPERM];
 
-/// The same for a read that runs and fails.
+/// The codes of the errors for a read of an exporter that runs and fails.
 const CODES_OF_FAILED_READS: [&str; 3] = ["NOGROUP", "WRONGTYPE", "ERR"];
 
 /// The reads of other exporters that got an error.
@@ -25,7 +25,8 @@ pub(super) struct ForeignErrors {
 }
 
 impl ForeignErrors {
-    /// Removes them from the errors by code. Those of this exporter are in no snapshot.
+    /// Subtracts the failed reads of other exporters from the errors by code. The errors of this exporter's own reads were
+    /// removed from the snapshot already.
     pub(super) fn remove_from(mut self, errors: &mut BTreeMap<&'static str, f64>) {
         let kinds = [
             (&mut self.rejected, &CODES_OF_REJECTED_READS[..]),
@@ -48,7 +49,8 @@ pub(super) fn remove_key_reads(commands: &mut [Calls<'_>], now: OwnReads, before
     let mut rejected = count_growth(now.rejected, before.rejected) as f64;
     let mut foreign = (count_marks(commands) - succeeded - failed - rejected).max(0.0);
 
-    // `TYPE` comes first. So what is left over stays with the commands that applications use most.
+    // The exporter's reads are subtracted from `TYPE` first. So the calls that remain are counted for the commands that
+    // applications use most.
     let mut errors = ForeignErrors::default();
     for command in list_reading_commands() {
         let Some(calls) = find_calls(commands, command) else { continue };
@@ -62,7 +64,7 @@ pub(super) fn remove_key_reads(commands: &mut [Calls<'_>], now: OwnReads, before
         }
     }
 
-    // Other errors are those of applications, unless no successful read explains a mark.
+    // Marks that no successful read explains belong to reads that got an error. All further errors are those of applications.
     for command in list_reading_commands() {
         let Some(calls) = find_calls(commands, command) else { continue };
         errors.rejected += remove_rejections(calls, &mut foreign);
@@ -71,7 +73,8 @@ pub(super) fn remove_key_reads(commands: &mut [Calls<'_>], now: OwnReads, before
     errors
 }
 
-/// Removes only the rejected calls of `TYPE` that have a mark. It is for an exporter without watched keys, next to one with some.
+/// Removes the rejected calls of `TYPE`, but no more than there are calls of `ASKING`. An exporter without watched keys needs
+/// this if another exporter watches keys on the same cluster.
 pub(super) fn remove_rejected_key_reads(commands: &mut [Calls<'_>]) -> ForeignErrors {
     let mut marks = count_marks(commands);
     if marks <= 0.0 {

@@ -20,7 +20,7 @@ pub(super) struct StreamState {
     pub(super) length: Option<u64>,
     /// Whether the lags of the server contain the entries that were removed unread.
     pub(super) has_removed_in_lag: bool,
-    /// Whether they leave the lag when the group reads on.
+    /// Whether the server drops the removed entries from the lag when the group reads on.
     pub(super) corrects_lag: bool,
     pub(super) polled_at: MonotonicTime,
     pub(super) server_time: WallTime,
@@ -103,7 +103,8 @@ impl GroupHistory {
         }
     }
 
-    /// Returns whether the group has had all entries left to read in the previous poll, too.
+    /// Records whether the group has all entries of the stream left to read. Returns `true` if it had in an earlier poll, too,
+    /// and in each poll since.
     fn follow_oldest_entry(&mut self, group: &ConsumerGroup, stream: &StreamState, has_moved: bool) -> bool {
         let length = stream.length.unwrap_or(0);
         let shows_removed = stream.has_removed_in_lag && group.entries_read.is_some();

@@ -17,7 +17,7 @@ pub(super) struct KeyRequest {
     /// The keys, in the order of their reads.
     pub(super) parts: Vec<RequestPart>,
     size: usize,
-    /// The commands on trial that it has already.
+    /// The commands in this request that test a permission. Each is sent for only one key.
     trials: Vec<KeyCommand>,
     /// The number of `ASKING` that end it.
     marks: usize,
@@ -101,9 +101,11 @@ impl KeyRequest {
         Admission::Added
     }
 
-    /// Whether the next read of a key gets an `ASKING`, by which other exporters tell it from the request of an application.
+    /// Whether the next read of a key gets an `ASKING` as a mark. Other exporters count these marks to tell our reads from those
+    /// of applications.
     ///
-    /// A server also counts an `ASKING` that it denies. So a read that may be denied gets one in any case.
+    /// A server also counts an `ASKING` that it denies. So a read that may be denied gets a mark even if the node denies
+    /// `ASKING`.
     fn needs_mark(&self, key: &KeyTracker, permissions: &NodePermissions) -> bool {
         let Some(refusal) = permissions.find_refusal(KeyCommand::Asking) else { return true };
         let is_retry = self.marks == 0 && permissions.is_on_trial(KeyCommand::Asking);

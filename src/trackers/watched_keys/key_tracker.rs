@@ -160,7 +160,7 @@ impl KeyTracker {
         reads
     }
 
-    /// Whether it is a schedule, and was a sorted set at the last read.
+    /// Whether the key is a schedule, and was a sorted set at the last read.
     fn has_jobs(&self) -> bool {
         self.schedule.is_some() && self.length_command == Some(KeyCommand::SortedSetLength)
     }
@@ -229,7 +229,7 @@ impl KeyTracker {
         }
     }
 
-    /// Returns what is read next.
+    /// Records the type and the length of the key. Returns the stage that is read next; `None` if the key is done.
     fn add_length(
         &mut self,
         type_name: &str,
@@ -266,7 +266,7 @@ impl KeyTracker {
         }
     }
 
-    /// Returns what is read next.
+    /// Records the consumer groups of the stream. Returns the stage that is read next; `None` if the key is done.
     fn add_groups(
         &mut self,
         list: &Reply,

@@ -8,7 +8,7 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_cluster::model::watched_keys::{KeyRefusal, RefusalReason};
 
-/// Part of each `NOPERM` reply that is about a key. That about a command has "permissions to run".
+/// Part of each `NOPERM` reply about a key. A `NOPERM` reply about a command has "permissions to run" instead.
 const DENIED_KEY: &str = "permissions to access";
 
 /// What one node has replied to each command.
@@ -31,7 +31,7 @@ impl NodePermissions {
         matches!(self.0[command as usize], Permission::Refused(_))
     }
 
-    /// Whether a command is sent only once in the next request.
+    /// Whether the permission for a command must be tested. The next request then has that command only once.
     pub(super) fn is_on_trial(&self, command: KeyCommand) -> bool {
         matches!(self.0[command as usize], Permission::Untried | Permission::DueAgain(_))
     }

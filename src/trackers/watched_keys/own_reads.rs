@@ -81,7 +81,7 @@ impl OwnReadCounter {
         self.nodes.is_empty()
     }
 
-    /// Counts the replies of a node for one key. They begin with that to `TYPE` or `XINFO GROUPS`.
+    /// Counts the replies of a node for one key. The first one is the reply to `TYPE` or `XINFO GROUPS`.
     pub(super) fn add_reads(&mut self, node: NodeId, replies: &[(KeyCall, Reply)]) {
         let Some(node) = self.nodes.get_mut(&node) else { return };
         let is_missing = replies.first().is_some_and(|(_, reply)| shows_missing_key(reply));
@@ -106,8 +106,8 @@ impl OwnReadCounter {
         }
     }
 
-    /// Counts a request for the groups of so many `streams` whose connection was closed, probably for the length of its replies. The
-    /// server counts that like a client that it has cut off.
+    /// Counts a request for the groups of streams whose connection was closed, probably because the replies were too long.
+    /// `streams` is the number of streams in the request. The server counts each such attempt as a client that it has cut off.
     pub(super) fn add_closed_request(&mut self, node: NodeId, streams: usize) {
         let Some(node) = self.nodes.get_mut(&node) else { return };
         for _ in 0..ATTEMPTS {

@@ -34,7 +34,7 @@ pub struct ReadPlan {
     running: BTreeMap<NodeId, KeyRequest>,
     /// The nodes on which a request has failed since the poll began.
     failed_nodes: BTreeSet<NodeId>,
-    /// The same for the previous poll.
+    /// The nodes on which a request has failed in the previous poll.
     unreliable_nodes: BTreeSet<NodeId>,
     /// The index of the denied key that was tried again last.
     last_retried: usize,

@@ -14,9 +14,10 @@ pub(super) struct ReadTarget {
     pub(super) needs_asking: bool,
 }
 
-/// The owner of a slot; `None` if that serves no keys.
+/// The owner of a slot; `None` if the owner serves no keys.
 ///
-/// If a slot changes its owner during a poll, no reply may claim it. The node that had the key `last` then redirects.
+/// If a slot changes its owner during a poll, possibly no node claims it. Then the node that had the key `last` is queried, and
+/// redirects.
 pub(super) fn find_owner(view: &ClusterView, slot: u16, last: Option<NodeId>) -> Option<ReadTarget> {
     let owner = find_claimant(view, slot).or_else(|| view.member(last?))?;
     serves_keys(owner).then_some(ReadTarget { node: owner.id, needs_asking: false })
@@ -42,7 +43,8 @@ impl<'a> Redirect<'a> {
         Some(Self { is_ask: code != MOVED, host, port: port.parse().ok()? })
     }
 
-    /// The member that it names; `None` if that serves no keys. No other address is ever connected to.
+    /// The member that the redirect names, or else the target of the migration of the slot; `None` if that node serves no keys.
+    /// The exporter never connects to an address that only a redirect names.
     pub(super) fn follow(&self, view: &ClusterView, slot: u16) -> Option<ReadTarget> {
         let mut serving = view.members.iter().filter(|member| serves_keys(member));
         let named = serving.find(|member| self.names(view, member));
@@ -73,7 +75,7 @@ fn find_claimant(view: &ClusterView, slot: u16) -> Option<&Member> {
     claimants.max_by_key(|member| member.config_epoch)
 }
 
-/// Whether it has replied in this poll, and accepts commands with keys.
+/// Whether a node has replied in this poll, and accepts commands with keys.
 fn serves_keys(member: &Member) -> bool {
     member.is_up() && !member.is_loading() && member.cluster_info().is_some_and(|info| info.state_ok)
 }

@@ -10,10 +10,11 @@ use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyArguments, KeyCall, KeyCommand};
 use rce_cluster::model::watched_keys::{LONG_OVERDUE_SECONDS, OverdueJobs};
 
-/// What a second adds to a score of BullMQ, which has room for 4096 jobs in each millisecond.
+/// The increase of a BullMQ score in one second. BullMQ has room for 4096 jobs in each millisecond.
 const BULLMQ_UNIT: f64 = 4096e3;
 
-/// What a second adds to a score: in seconds, milliseconds, microseconds, the form of BullMQ, and nanoseconds.
+/// The increase of a score in one second, for each unit of time: seconds, milliseconds, microseconds, that of BullMQ,
+/// nanoseconds.
 const UNITS: [f64; 5] = [1.0, 1e3, 1e6, BULLMQ_UNIT, 1e9];
 
 /// September 2001, in seconds.

@@ -16,7 +16,8 @@ use rce_cluster::parse::{parse_pending_age, parse_stream_groups};
 /// Time for which the groups of a stream are not listed after they were too many.
 const LONG_PAUSE: Duration = Duration::from_secs(3600);
 
-/// The same after their requests have failed, or after the cluster had no room for them.
+/// Time for which the groups of a stream are not listed after their requests have failed, or after the cluster had too many
+/// groups.
 const SHORT_PAUSE: Duration = Duration::from_secs(600);
 
 /// Failed requests in a row after which the groups of a stream get a pause.
@@ -32,11 +33,11 @@ pub(super) struct StreamTracker {
     pub(super) groups: StreamGroups,
     /// The exported groups of the last list, by their names.
     histories: BTreeMap<Arc<str>, GroupHistory>,
-    /// The newest first.
+    /// The groups that no longer exist, the newest first.
     pub(super) gone_groups: Vec<GoneGroup>,
     /// The number of all groups in the last list; `None` during a pause.
     pub(super) count: Option<usize>,
-    /// The requests in a row that had this stream and have failed.
+    /// The number of requests in a row that had this stream and have failed.
     pub(super) failures: u32,
     paused_until: Option<MonotonicTime>,
 }
@@ -47,7 +48,7 @@ impl StreamTracker {
         self.gone_groups.retain(|group| now.seconds_since(group.since) < LOSS_NOTE_SECONDS);
     }
 
-    /// Whether its groups are not listed.
+    /// Whether the listing of the stream's groups is paused.
     pub(super) fn is_paused(&self) -> bool {
         self.paused_until.is_some()
     }
@@ -108,7 +109,7 @@ impl StreamTracker {
         }
 
         self.count = Some(*count);
-        // Of more groups than are exported, one may only have lost its place to a new one.
+        // If the stream has more groups than are exported, a missing group may still exist: a new group may have taken its place.
         if *count <= MAX_GROUPS {
             self.add_gone_groups(unlisted, max_gone, stream.polled_at);
         }
@@ -153,7 +154,7 @@ impl StreamTracker {
         }
     }
 
-    /// Leaves its groups out, because the cluster has too many.
+    /// Pauses the listing of the stream's groups, because the cluster has too many groups.
     pub(super) fn leave_out(&mut self, now: MonotonicTime) {
         let count = self.count.unwrap_or(0);
         self.pause(StreamGroups::OverClusterLimit { count }, now.plus(SHORT_PAUSE));
