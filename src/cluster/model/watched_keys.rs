@@ -145,7 +145,7 @@ pub enum StreamGroups {
     /// The node has not listed them.
     #[default]
     Unknown,
-    /// They are more than [`MAX_LISTED_GROUPS`], or their list is longer than a reply may be.
+    /// The groups are more than [`MAX_LISTED_GROUPS`], or their list is longer than a reply may be.
     TooMany,
     /// With these `count` groups, the cluster would have more than [`MAX_CLUSTER_GROUPS`].
     OverClusterLimit { count: usize },
@@ -171,7 +171,8 @@ pub struct ConsumerGroup {
     pub removed_unread: Option<u64>,
     /// The last poll in which that number has grown.
     pub removed_at: Option<MonotonicTime>,
-    /// Whether it lastingly has all entries of the stream left to read, while the replies do not show removed entries.
+    /// Whether the group has had all entries of the stream left to read for at least two polls in a row. It is `false` if the
+    /// replies show how many entries were removed unread.
     pub is_at_oldest_entry: bool,
 }
 

@@ -20,7 +20,7 @@ pub fn parse_stream_groups(reply: &Reply) -> StreamGroups {
     StreamGroups::Listed { count: all.len(), exported }
 }
 
-/// `None` if its name cannot be a label value.
+/// Parses one group in the reply; `None` if it has no name, or the name is too long for a label value.
 fn parse_group(group: &Reply) -> Option<ConsumerGroup> {
     let name = group.get("name")?.text()?;
     if name.len() > MAX_NAME_BYTES {

@@ -88,7 +88,7 @@ impl KeyCommand {
         }
     }
 
-    /// Whether it has a key as its argument. The server counts each such call as a hit or a miss.
+    /// Whether the command has a key as its argument. The server counts each such call as a hit or a miss.
     pub fn reads_key(self) -> bool {
         !matches!(self, Self::Asking | Self::NoTouch)
     }

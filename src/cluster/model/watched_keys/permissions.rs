@@ -53,7 +53,8 @@ impl AclSupport {
     }
 }
 
-/// Servers refuse a pattern with a space. `CONFIG REWRITE` saves a quote without escaping it, and the server then does not start.
+/// Whether a character must not stand in the pattern of an ACL rule. Servers refuse a pattern with a space. `CONFIG REWRITE`
+/// saves a quote without escaping it, and the server then does not start.
 fn is_unsafe_in_rule(character: char) -> bool {
     character.is_whitespace() || is_misleading(character) || matches!(character, '"' | '\'')
 }
