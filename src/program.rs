@@ -128,7 +128,7 @@ async fn run_command(cli: &Cli) -> ExitCode {
     {
         return fail(message, INVALID);
     }
-    // The running exporter logs them.
+    // A running exporter and its health check print no warnings here: the exporter logs them.
     if !matches!(cli.command, None | Some(Subcommand::Serve(_) | Subcommand::Healthcheck)) {
         for warning in config.iter().flat_map(|config| &config.warnings) {
             print_error(&format!("warning: {warning}"));
