@@ -25,6 +25,8 @@ pub struct Operator {
     pub needs_login: bool,
     /// The flags with which the exporter logs in, if its password is in a file.
     pub login_options: String,
+    /// Whether the exporter's user is the only word before the `@` of a seed. That word may be a password.
+    pub is_user_doubtful: bool,
     /// The seeds as they were given, before their names are resolved.
     pub seeds: Vec<Target>,
     /// The first seed that is a host name. It still leads to the cluster when all nodes have new addresses.

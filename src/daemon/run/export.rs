@@ -61,7 +61,7 @@ pub fn export(
         ("config.example.yaml", config::EXAMPLE.to_owned()),
         (
             "acl.txt",
-            insert_configured_user(&render_acl(), &config.clusters)
+            insert_configured_user(&render_acl(), &config.clusters, "#")
                 + &render_key_permissions(&config.clusters),
         ),
         (TEMPLATES_FILE, notification_templates()),

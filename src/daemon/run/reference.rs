@@ -12,6 +12,10 @@ use rce_output::status::render_plain_text;
 use rce_polling::config::{self, Cluster, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
 
+/// Precedes the commands that create the exporter's user, if they name the user of the configuration.
+const CAUTION_FOR_OWN_USER: &str = "Caution: The commands with PASSWORD name the user of your configuration, and take all other permissions \
+                                    from it. Do not run them if an application or a person has the same user.";
+
 /// Returns plain text for a terminal. Programs get the Markdown.
 pub fn format_for_output(markdown: &str) -> String {
     if !io::stdout().is_terminal() {
@@ -42,7 +46,7 @@ pub fn describe_access(reference: &str, sources: &Sources) -> String {
 
     let Some(config) = config else { return reference.to_owned() };
 
-    let reference = insert_configured_user(reference, &config.clusters);
+    let reference = insert_configured_user(reference, &config.clusters, ">");
     let lines = render_key_permissions(&config.clusters);
     if lines.is_empty() {
         return reference;
@@ -51,13 +55,25 @@ pub fn describe_access(reference: &str, sources: &Sources) -> String {
 }
 
 /// Makes the commands that create the exporter's user name the configured one, if all clusters have the same. They never name
-/// `default`, because they take all other permissions away, and applications may use that user.
-pub(super) fn insert_configured_user(text: &str, clusters: &[Arc<Cluster>]) -> String {
-    let users = clusters.iter().map(|cluster| cluster.credentials.read_user_name());
-    match users.dedup().exactly_one() {
-        Ok(Some(user)) if user != "default" => insert_acl_user(text, &user),
-        _ => text.to_owned(),
+/// `default`, because they take all other permissions away, and applications may use that user. The text then begins with a
+/// caution, after `caution_mark`.
+pub(super) fn insert_configured_user(text: &str, clusters: &[Arc<Cluster>], caution_mark: &str) -> String {
+    let users = clusters.iter().map(|cluster| find_printable_user(cluster));
+    let Ok(Some(user)) = users.dedup().exactly_one() else { return text.to_owned() };
+
+    let named = insert_acl_user(text, &user);
+    if user == "default" || named == text {
+        return text.to_owned();
     }
+    format!("{caution_mark} {CAUTION_FOR_OWN_USER}\n\n{named}")
+}
+
+/// The exporter's user; `None` if it is unknown, or if it may be a password in the wrong place.
+fn find_printable_user(cluster: &Cluster) -> Option<String> {
+    if cluster.service.operator.is_user_doubtful {
+        return None;
+    }
+    cluster.credentials.read_user_name()
 }
 
 /// The commands that allow the watched keys of each cluster, with comments; empty if no key is watched.
@@ -71,9 +87,9 @@ pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
 
         let name = &cluster.name;
         let has_schedules = !cluster.service.watched_schedules.is_empty();
-        let Some(user) = cluster.credentials.read_user_name() else {
+        let Some(user) = find_printable_user(cluster) else {
             text += &format!(
-                "\n# The watched keys of cluster {name} are left out, because its username_file cannot be read.\n"
+                "\n# The watched keys of cluster {name} are left out, because its user name cannot be read, or may be a password.\n"
             );
             continue;
         };

@@ -155,7 +155,7 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// The ACL user for printed commands; `None` if its file cannot be read.
+    /// The ACL user for printed commands; `None` if its file cannot be read, or if it is the same as a password that is given directly.
     #[doc(hidden)]
     pub fn read_user_name(&self) -> Option<String> {
         let Some(name) = &self.username else { return Some(DEFAULT_USER.to_owned()) };
@@ -163,6 +163,10 @@ impl Credentials {
         if matches!(name, Secret::File(path) if !path.is_file()) {
             return None;
         }
-        Some(trim_line(name.read().ok()?.expose_secret()).to_owned())
+
+        let name = trim_line(name.read().ok()?.expose_secret()).to_owned();
+        let is_password =
+            matches!(&self.password, Some(Secret::Value(password)) if is_same_secret(&name, password));
+        if is_password { None } else { Some(name) }
     }
 }

@@ -129,3 +129,25 @@ fn access_names_the_configured_user_and_never_resets_the_default_one() {
         assert_eq!(line.starts_with("ACL SETUSER default "), !line.contains("-@all"), "{line}");
     }
 }
+
+#[test]
+fn access_warns_before_it_resets_the_configured_user_and_prints_no_password() {
+    let print_page = |seed: &str, login: &str| {
+        let directory = tempdir().unwrap();
+        let config = format!("clusters: [{{name: shop, seeds: ['{seed}'], watched_keys: [jobs], {login}}}]");
+        fs::write(directory.path().join("own.yaml"), config).unwrap();
+
+        let mut access = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        access.args(["access", "--config.file", "own.yaml"]).current_dir(&directory);
+        String::from_utf8(access.output().unwrap().stdout).unwrap()
+    };
+
+    let named = print_page("127.0.0.1:1", "username: app, password: secret");
+    let in_seed = print_page("redis://hunter2@127.0.0.1:1", "password: secret");
+    let same = print_page("127.0.0.1:1", "username: hunter2, password: hunter2");
+
+    assert!(named.lines().next().unwrap().contains("Caution: The commands with PASSWORD"), "{named}");
+    for page in [in_seed, same] {
+        assert!(page.contains("may be a password") && !page.contains("hunter2"), "{page}");
+    }
+}

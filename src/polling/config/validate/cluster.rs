@@ -58,6 +58,7 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
         configuration: file.map(|file| (file.to_owned(), Arc::clone(&name))),
         needs_login: credentials.password.is_some() || credentials.password_command.is_some(),
         login_options: if file.is_some() { String::new() } else { write_login_options(&credentials) },
+        is_user_doubtful: seeds.iter().any(|seed| seed.has_lone_word),
         seeds: seeds.iter().map(|seed| seed.target.clone()).collect(),
         named_seed: seeds
             .iter()
