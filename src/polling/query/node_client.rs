@@ -15,11 +15,11 @@ use super::deadline::{Deadline, QueryStep};
 use super::key_count::KeyCountError;
 use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
-use super::request::Responses;
+use super::request::{Responses, Timing};
 use super::shared_connection::SharedConnection;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
-use rce_cluster::commands::{ClassifiedReplies, CommandId, Replies};
+use rce_cluster::commands::{ClassifiedReplies, CommandId, CommandReply, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
@@ -127,6 +127,9 @@ impl NodeClient {
         replies.slot_key_counts = responses.slot_keys;
         if let Some(connection) = &mut self.idle.lock().connection {
             replies.command_replies = connection.last_replies.record(responses.command_replies);
+            if connection.skips_unbounded_replies {
+                replies.command_replies.extend(list_skipped_replies(responses.timing));
+            }
             replies.certificate_expiry = connection.certificate_expiry;
             self.refused_users.update(&replies);
         }
@@ -178,8 +181,21 @@ impl NodeClient {
 
     /// Sends commands for watched keys, and returns one reply for each. The client must not be that of the polls.
     pub(crate) async fn read_keys(&mut self, calls: &[KeyCall]) -> Result<Vec<Reply>, QueryError> {
+        let started = Instant::now();
+        if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
+            return Err(backoff.error.error.clone());
+        }
+
         self.is_probe = true;
         let result = self.send(Commands::Keys(calls)).await;
+        let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
+        if let Err(QueryFailure { reason, .. }) = &result
+            && !has_too_long_replies(&result)
+            && !matches!(reason.error, QueryError::Timeout { .. })
+        {
+            self.backoff = Some(Backoff::new(failures, started, self.connector.max_backoff, reason.clone()));
+        }
+
         self.report_probe_commands();
         // No poll takes the waits of this client.
         self.idle.lock().take_waits(system_clock::now());
@@ -412,6 +428,15 @@ impl NodeClient {
         self.idle.lock().connection = responses.is_ok().then_some(connection);
         responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })
     }
+}
+
+/// Errors in the place of those paused commands whose last result would otherwise count as current.
+fn list_skipped_replies(timing: Timing) -> [CommandReply; 2] {
+    let error = Reply::Error {
+        code: "ERR".to_owned(),
+        text: "not sent, because the replies were too long".to_owned(),
+    };
+    [CommandId::ClusterLinks, CommandId::AclUsers].map(|id| timing.command_reply(id, error.clone()))
 }
 
 /// Whether the replies were too long for the exporter, or for the output buffer of the server.
