@@ -126,24 +126,22 @@ fn fail(name: &str) -> Cluster {
 #[test]
 fn setting_that_demands_more_replicas_than_the_shard_has_is_lowered_and_not_set_back() {
     let not_read_yet = healthy().info("m1", "min_slaves_good_slaves", "1");
-    for (cluster, value) in [
-        (require_replicas(healthy(), "m1", "2", "1"), 1),
-        (not_read_yet, 1),
-        (require_replicas(fail("r1"), "m1", "2", "0"), 0),
-    ] {
+    for cluster in [require_replicas(healthy(), "m1", "2", "1"), not_read_yet] {
         let checked = poll_twice(&cluster, &cluster.clone().info("m1", "errorstat_NOREPLICAS", "count=50"));
 
         checked
             .assert_steps("commands_refused", &["Set `min-replicas-to-write`", "Decide how many replicas"]);
         let commands = commands(&checked, "commands_refused");
-        assert!(commands[0].ends_with(&format!("CONFIG SET min-replicas-to-write {value}")), "{commands:?}");
+        assert!(commands[0].ends_with("CONFIG SET min-replicas-to-write 1"), "{commands:?}");
     }
 }
 
 #[test]
 fn steps_for_refused_writes_wait_for_a_node_that_can_return_as_a_replica() {
-    for (cluster, primary) in [(fail("r1"), "m1"), (fail("m1").promote("r1"), "r1")] {
-        let cluster = require_replicas(cluster, primary, "1", "0");
+    for (cluster, primary, required) in
+        [(fail("r1"), "m1", "1"), (fail("r1"), "m1", "2"), (fail("m1").promote("r1"), "r1", "1")]
+    {
+        let cluster = require_replicas(cluster, primary, required, "0");
 
         let checked =
             poll_twice(&cluster, &cluster.clone().info(primary, "errorstat_NOREPLICAS", "count=50"));

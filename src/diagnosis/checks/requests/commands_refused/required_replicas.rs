@@ -11,10 +11,15 @@ pub(super) fn with_lower_requirement(context: &Context<'_>, node: Node<'_>, find
     let absent_primaries = context.view.primaries().filter(|primary| !primary.is_up() || primary.is_failed);
     let possible = (context.view.followers(node.member.id).count() + absent_primaries.count()) as u64;
 
+    // While a replica is away, the lower value must be raised again later. The usual steps do that.
+    if connected < possible {
+        return finding;
+    }
+
     let is_too_high = match node.snapshot.required_replicas() {
         Some(required) => required > possible,
-        // The setting is denied to the exporter, or is newer than its last reading.
-        None => connected >= possible,
+        // The setting is newer than its last reading. If it cannot be read, a replica may just have returned.
+        None => node.snapshot.settings.is_ok(),
     };
     if !is_too_high {
         return finding;
