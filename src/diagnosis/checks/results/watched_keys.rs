@@ -108,7 +108,11 @@ fn note_failed_reads(keys: &[WatchedKey]) -> Option<Note> {
     let mut described = Vec::new();
     for key in keys {
         let Some(failure) = key.failure else { continue };
-        let part = if key.length().is_some() { "its groups: " } else { "" };
+        let part = match (key.length(), key.groups()) {
+            (None, _) => "",
+            (Some(_), Some(_)) => "its groups: ",
+            (Some(_), None) => "its overdue jobs: ",
+        };
         described.push(format!("{} ({part}{failure})", format_name(key)));
     }
 
