@@ -23,7 +23,7 @@ const CHANGES: [&str; 5] = [" SHUTDOWN", " KILL", " CLUSTER RESET", " CLUSTER RE
 /// Why `repair` would refuse the first operation of a list. Saves and settings change no role, so the operation after them is decided,
 /// too. Nothing can be decided after a step that changes the cluster in another way.
 pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<String> {
-    for step in steps {
+    for step in steps.iter().filter(|step| !is_choice_of_copy(step)) {
         for call in &step.calls {
             // A step replaces characters that no real host name has, and no real host is named like a URL.
             let text = format!("{call:?}");
@@ -42,6 +42,11 @@ pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<S
         }
     }
     None
+}
+
+/// Whether a step lets the person choose the files of a replica. Its promotion is only for a replica that the person has started.
+pub(crate) fn is_choice_of_copy(step: &MarkedStep) -> bool {
+    step.procedures.last() == Some(&"choose-the-newer-copy")
 }
 
 fn changes_cluster(step: &MarkedStep, view: &ClusterView) -> bool {

@@ -8,7 +8,7 @@ use proptest::test_runner::RngSeed;
 use redis_cluster_exporter::advice::{Causes, MarkedStep, find_last_resort, find_marked_steps};
 use redis_cluster_exporter::operations::arguments::Operation;
 
-use crate::common::scenario::first_operation::decide;
+use crate::common::scenario::first_operation::{decide, is_choice_of_copy};
 use shard::{EVENTS, Event, Shard, State};
 
 /// The states of the nodes in the shard, and those of a primary in another shard.
@@ -32,8 +32,11 @@ fn follow(steps: &[MarkedStep], mut shard: Shard) -> Option<String> {
                 continue;
             }
 
-            let state =
-                if is_choice && matches!(operation, Operation::Promote(_)) { &if_dead } else { &shard };
+            let state = match operation {
+                Operation::Promote(call) if is_choice_of_copy(step) => shard.with_started_node(&call.node),
+                Operation::Promote(_) if is_choice => if_dead.clone(),
+                _ => shard.clone(),
+            };
             if let Err(reason) = decide(operation, &state.poll(false).view) {
                 return Some(format!("{}: {reason}", step.step.text));
             }

@@ -115,6 +115,13 @@ impl Shard {
         }
     }
 
+    /// The shard after the person has started the node with this address or id.
+    pub(super) fn with_started_node(&self, word: &str) -> Self {
+        let mut shard = self.clone();
+        shard.states.insert(find_name(word), State::Works);
+        shard
+    }
+
     pub(super) fn run(&mut self, operation: &Operation) {
         match operation {
             Operation::Promote(call) => {
