@@ -126,7 +126,7 @@ fn find_member<'a>(view: &'a ClusterView, target: &Target) -> Option<&'a Member>
 
 /// Whether the primary of a node replies, and confirms that the node receives its writes.
 fn is_replicated(view: &ClusterView, node: &Member) -> bool {
-    view.primary_of(node).is_some_and(|primary| primary.is_up() && primary.is_replicated_by(node))
+    view.primary_of(node).is_some_and(|primary| primary.is_up() && primary.is_followed_by(node))
 }
 
 /// Adds the commands with which [`save_node`] reads this server.

@@ -38,7 +38,14 @@ pub(super) async fn describe_missed_keys(
     }
 
     let node = session.view.member(id)?;
-    let link = read_link(session, id).await?;
+    let Some(link) = read_link(session, id).await else {
+        if node.is_link_up() {
+            session.print(format!(
+                "Caution: Without CLIENT LIST, this command cannot tell whether {node} has synced without a hold."
+            ));
+        }
+        return None;
+    };
     let expects_hold = files.arguments.primary.is_some() || !files.holders.is_empty();
     let sync = describe_sync_without_hold(&session.view, node, &link, protection, expects_hold)?;
 

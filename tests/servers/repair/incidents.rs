@@ -141,6 +141,20 @@ fn copy_without_writes_of_its_own_is_kept_and_not_offered() {
 }
 
 #[test]
+fn file_that_was_saved_under_the_hold_stays_although_its_replica_reported_a_link() {
+    skip_without_server!();
+    let shard = Shard::new();
+    shard.hold();
+    shard.save(0, "keys");
+    let saved = shard.read_file();
+
+    assert_eq!(shard.cluster.cli(shard.primary(), &["FLUSHALL"]), "OK");
+    shard.rejoin(0, "keys stays as it is");
+
+    assert_eq!(shard.read_file(), saved);
+}
+
+#[test]
 fn repeated_steps_keep_the_keys_of_the_first_call() {
     skip_without_server!();
     let shard = Shard::new();

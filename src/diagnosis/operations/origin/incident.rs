@@ -33,7 +33,9 @@ pub(super) struct Circumstances {
 impl Circumstances {
     pub(super) fn from_member(view: &ClusterView, node: &Member) -> Self {
         let primary = view.primary_of(node).filter(|primary| primary.is_up());
-        let is_replicated = primary.is_some_and(|primary| primary.is_replicated_by(node));
+        // A replica that is cut off reports its link until `repl-timeout`. Its peers flag it by then, or the steps have set a hold.
+        let is_replicated =
+            primary.is_some_and(|primary| primary.is_followed_by(node) && !primary.has_hold());
         let mut this = Self {
             took_writes: node.claimed_slots().is_some()
                 && node.cluster_info().is_some_and(|info| info.state_ok),
