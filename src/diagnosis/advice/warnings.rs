@@ -28,8 +28,8 @@ pub(super) struct Warnings {
     for_quorum: bool,
     /// Whether the list leaves unassigned slots to another finding.
     for_slots: bool,
-    /// Whether the steps of the list can give unassigned slots an owner before they save or restore keys.
-    may_assign_slots: bool,
+    /// Whether the list has a step of its own for unassigned slots, before it saves a replica or restores keys.
+    has_step_for_slots: bool,
 }
 
 impl Warnings {
@@ -38,7 +38,7 @@ impl Warnings {
             for_split_brain: !check.steps.ends_split_brain && has_unsaved_loser(finding, view),
             for_quorum: !check.steps.restores_votes && view.facts.has_gossip && !view.is_pasted,
             for_slots: leaves_unassigned_slots(check, finding, view),
-            may_assign_slots: check.is(&SLOTS_UNCOVERED) || check.steps.ends_split_brain,
+            has_step_for_slots: check.steps.ends_split_brain,
         }
     }
 
@@ -80,12 +80,15 @@ impl Warnings {
         if can_return_former_owner(step, roles, view) {
             return Some("A former primary would take these slots when it returns, and serve its old keys.");
         }
-        if self.may_assign_slots {
+        if self.has_step_for_slots {
             return None;
         }
 
         if step.saves_replica && view.members.iter().any(may_hide_keys) {
-            return Some("A replica of this version gives out no keys in slots without an owner.");
+            return Some(
+                "A replica of this version gives out no keys in slots without an owner. That finding has its steps as soon as a poll \
+                 shows that the replica is back.",
+            );
         }
         if step.sends == Some("RESTORE") {
             return Some("A restore fails for keys whose slot has no owner.");

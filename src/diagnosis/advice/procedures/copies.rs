@@ -28,8 +28,10 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         }
     }
 
-    let (hiding, running): (Vec<_>, Vec<_>) =
-        running.into_iter().partition(|node| may_withhold_keys(node, call.view));
+    // A node that has lost keys must not write its RDB file, which may still have them.
+    let (hiding, running): (Vec<_>, Vec<_>) = running
+        .into_iter()
+        .partition(|node| may_withhold_keys(node, call.view) && !call.has_role(node, role::LOST_KEYS));
     let mut unheld = away.clone();
     unheld.retain(|node| call.has_role(node, role::MISSED_SLOT_MOVE) && !call.view.is_stopped(node));
 

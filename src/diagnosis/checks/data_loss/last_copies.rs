@@ -22,6 +22,7 @@ use rce_cluster::model::finding::Placeholder;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::shard::{
     KeyShortage, Presence, find_key_shortage, find_winner, has_started_without_file, is_spare_copy,
+    would_take_unassigned_slots,
 };
 use recovery::{is_started_first, is_started_later};
 
@@ -105,8 +106,10 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
         roles.push(role::DOUBTFUL_DISK);
     }
 
-    // The winner may be down, so that no split brain is reported.
-    let is_loser = node.is_up() && node.owns_slots() && find_winner(view, node).is_some();
+    // No split brain is reported while the winner is down, or while its slots are unassigned.
+    let is_loser = node.is_up()
+        && node.owns_slots()
+        && (find_winner(view, node).is_some() || would_take_unassigned_slots(view, node));
     let starts_later = is_started_later(context, node);
     let starts_from_files = (starts_later || is_started_first(context, node))
         && node.has_its_address()

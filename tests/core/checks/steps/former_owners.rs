@@ -55,6 +55,19 @@ fn successor_gets_its_slots_while_the_former_owner_is_cut_off_and_claims_them() 
 }
 
 #[test]
+fn former_owner_that_is_cut_off_is_saved_although_its_successor_has_no_slots() {
+    let promoted = with_keys(healthy(), &["m1", "r1"], 1000).promote("r1");
+    let cluster =
+        promoted.info("r1", "second_repl_offset", "5001").unassign(0..=5460).key_count("r1", 7, 100);
+    let cluster = cluster.claims("m1", 0..=5460).told("m1", "m1", |row| row.epoch = 1).split(&["m1"]);
+
+    let checked = analyze(&cluster.seen_by_all("m1", FailureFlag::Fail));
+
+    let lines = commands(&checked, "node_failed").concat();
+    assert!(lines.contains("repair save 10.0.0.1:6379") || lines.contains("repair rejoin"), "{lines}");
+}
+
+#[test]
 fn list_that_brings_back_the_former_owner_refers_to_the_slots_first() {
     for lose in [failed, silence] {
         let checked = analyze(&unassign_after_failover(lose(healthy(), "m1")));
