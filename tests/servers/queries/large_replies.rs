@@ -54,7 +54,7 @@ async fn optional_reply_that_is_too_large_is_left_out_and_the_node_stays_up() {
         let replies = client.query().await;
         assert_eq!(replies.error, None);
         assert!(replies.reply_to(CommandId::Info).is_some());
-        assert!(matches!(replies.reply_to(CommandId::AclUsers).unwrap().reply, Reply::Error { .. }));
+        assert!(matches!(*replies.reply_to(CommandId::AclUsers).unwrap().reply, Reply::Error { .. }));
     }
 
     assert_eq!(node.commands().iter().filter(|command| command.starts_with("ACL USERS")).count(), 1);
