@@ -156,7 +156,7 @@ impl KeyReader {
         self.clients.insert(node, client);
         match replies {
             Ok(replies) => {
-                self.plan.add_replies(node, replies, view, estimate_server_time(view, node), own_reads)
+                self.plan.add_replies(node, replies, view, estimate_server_time(view, node), own_reads);
             }
             Err(error) => self.plan.add_failure(node, &error, view.polled_at, own_reads),
         }
