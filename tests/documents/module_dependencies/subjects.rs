@@ -153,6 +153,9 @@ const RUN_ID_READERS: &[&str] = &[
     // A file of `repair save` has counters, which are compared only within one process.
     "src/diagnosis/operations/origin/counters.rs",
     "src/diagnosis/operations/origin/losses.rs",
+    // A restart begins another incident, and so another file of `repair rejoin`.
+    "src/diagnosis/operations/origin/incident.rs",
+    "src/repair/earlier_file.rs",
 ];
 
 #[test]
