@@ -100,11 +100,18 @@ class Call:
 
         - `set cluster-require-full-coverage yes` finds slots that are not served. Its step names that condition.
         - `promote` finds that a replica has come back without keys. Its step announces that, too.
+        - `meet` cannot reach the bus port of a server that is in no cluster. No poll uses that port.
         - The call needs a dead host, or the node id of a lost volume.
         """
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
             return not self.testbed.service().is_complete()
+        if self.operation == "meet" and any(map(self.is_blocked_outsider, self.nodes)):
+            return True
         return self.needs_dead_node() or (self.operation == "promote" and self.has_no_keys)
+
+    def is_blocked_outsider(self, node: Node) -> bool:
+        is_blocked = any(blocked is node for blocked, _ in self.testbed.blocked)
+        return is_blocked and node in self.testbed.without_volume
 
     def list_results(self, status: int | None, output: str) -> list[tuple["Call", int | None]]:
         """Each single call with its status. A call that the last line does not name must have its result."""
