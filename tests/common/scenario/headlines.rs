@@ -61,12 +61,18 @@ fn list_words(sentence: &str) -> BTreeSet<String> {
 /// Returns a headline without the names of pods and hosts, and with ordinary addresses in the place of long ones.
 fn remove_names(headline: &str, view: &ClusterView) -> String {
     let mut plain = headline.to_owned();
-    for member in view.members.iter().filter(|member| headline.contains(&*member.label)) {
+    for member in &view.members {
+        // A headline has an apostrophe in the place of a backquote.
+        let name = member.label.replace('`', "'");
+        if !headline.contains(&name) {
+            continue;
+        }
+
         if let Some(remark) = view.write_remark(member, "") {
             plain = plain.replace(&format!(" ({remark})"), "").replace(&format!("({remark}, "), "(");
         }
-        if member.label.len() > ORDINARY_ADDRESS.len() {
-            plain = plain.replace(&*member.label, ORDINARY_ADDRESS);
+        if name.len() > ORDINARY_ADDRESS.len() {
+            plain = plain.replace(&name, ORDINARY_ADDRESS);
         }
     }
 

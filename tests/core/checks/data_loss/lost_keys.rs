@@ -200,7 +200,7 @@ fn linked_replica_that_keeps_the_keys_of_slots_that_were_given_away_is_saved_to_
     assert!(checked.finding("data_lost").summary.contains("memory of 10.0.0.4:6379 may still have them"));
     checked.assert_steps(
         "data_lost",
-        &["Save `10.0.0.4:6379` to disk", "Copy the RDB file", "Copy the data", "Decide whether to restore"],
+        &["Save `10.0.0.4:6379` to disk", "Copy the RDB file", "Stop the tool", "Decide whether to restore"],
     );
 }
 
