@@ -124,7 +124,7 @@ fn causes_have_their_own_steps() {
         (Failed("evalsha", "NOSCRIPT", 20.0), "scripts_are_missing"),
         (Rejected("mget", "CROSSSLOT", 20.0), "keys_are_in_several_slots"),
         (Unknown(20.0), "commands_are_unknown"),
-        (Failed("xreadgroup", "NOGROUP", 20.0), "other_errors"),
+        (Failed("xreadgroup", "NOGROUP", 20.0), "group_is_missing"),
     ];
     for (errors, situation) in causes {
         assert_eq!(describe(&change(&USUAL, &usual_and(&[errors]))).0, situation);
