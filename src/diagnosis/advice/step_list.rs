@@ -401,6 +401,9 @@ impl<'a> StepList<'a> {
     pub(super) fn offer_restore(&mut self) {
         let Some(operation) = self.last_saving else { return };
         self.operation = operation;
+        if self.has_ended {
+            self.warnings.expect_unassigned_slots(self.view);
+        }
         self.has_ended = false;
 
         let view = self.view;

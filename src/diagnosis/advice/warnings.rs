@@ -42,6 +42,11 @@ impl Warnings {
         }
     }
 
+    /// Records that the list has ended before any step for unassigned slots. A restore after it needs the warning again.
+    pub(super) fn expect_unassigned_slots(&mut self, view: &ClusterView) {
+        self.for_slots = !view.coverage.unassigned.is_empty() && !view.is_pasted;
+    }
+
     /// Returns the texts of the warnings that must precede a step, and never returns them again.
     pub(super) fn take_due(
         &mut self,

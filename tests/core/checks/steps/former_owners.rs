@@ -68,6 +68,17 @@ fn former_owner_that_is_cut_off_is_saved_although_its_successor_has_no_slots() {
 }
 
 #[test]
+fn list_that_waits_for_a_cut_off_owner_assigns_the_slots_before_the_restore() {
+    let cluster = with_keys(healthy().server(Server::Redis84), &["m1", "r1"], 1000).unassign(0..=5460);
+
+    let checked = analyze(&cluster.split(&["m1"]).seen_by_all("m1", FailureFlag::Fail));
+
+    let steps = checked.shown_steps(CHECK);
+    let decision = steps.iter().position(|step| step.starts_with("Decide whether to restore"));
+    assert!(decision.is_some_and(|at| steps[at - 1].starts_with(WARNING)), "{steps:#?}");
+}
+
+#[test]
 fn list_that_brings_back_the_former_owner_refers_to_the_slots_first() {
     for lose in [failed, silence] {
         let checked = analyze(&unassign_after_failover(lose(healthy(), "m1")));

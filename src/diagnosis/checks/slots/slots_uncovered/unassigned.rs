@@ -7,7 +7,10 @@ use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::node_states::{with_absent_nodes_of_its_shards, without_former_owners};
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_owner_that_lacks;
-use rce_cluster::shard::{Presence, failover_candidates, list_absent_nodes, may_hide_keys, rank_replicas};
+use rce_cluster::shard::{
+    Presence, failover_candidates, list_absent_nodes, may_hide_keys, rank_replicas,
+    would_take_unassigned_slots,
+};
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
@@ -86,12 +89,12 @@ fn find_smallest_primary(view: &ClusterView) -> Option<&Member> {
 }
 
 /// The primaries that owned unassigned slots before, each with these slots: as an earlier poll showed, or as some node table
-/// still shows.
+/// still shows. A primary that was replaced does not count.
 fn find_former_owners<'a>(context: &Context<'a>, slots: &SlotSet) -> Vec<(&'a Member, SlotSet)> {
     let view = context.view;
     let mut remaining = slots.clone();
     let mut owners = Vec::new();
-    for node in context.replying_primaries() {
+    for node in context.replying_primaries().filter(|node| !would_take_unassigned_slots(view, node.member)) {
         let mut former = SlotSet::union_of(view.peer_rows(node.member.id).map(|(_, row)| &row.slots));
         if let Seen { value, .. } = last_owned_slots(context, node.member.id) {
             former = former.union(value);
