@@ -18,6 +18,9 @@ use rce_polling::system_clock::wall_time;
 const END_ATTRIBUTE: &str = "user.redis-cluster-exporter.incident-end";
 const END_ATTRIBUTE_BYTES: usize = 512;
 
+/// The extended attribute of a file whose keys have all been restored.
+const RESTORED_ATTRIBUTE: &str = "user.redis-cluster-exporter.restored";
+
 /// The size of the last command of a file without keys. Any key or library takes more.
 const END_COMMAND_BYTES: u64 = 46;
 
@@ -94,6 +97,15 @@ pub(super) fn record_restore(path: &Path) {
     if let Some(end) = read_end(path) {
         record_end(path, &IncidentEnd { is_restored: true, ..end });
     }
+}
+
+/// Records that the cluster has got all keys of a file, which is then no longer their only copy.
+pub(super) fn record_complete_restore(path: &Path) {
+    setxattr(path, RESTORED_ATTRIBUTE, b"1", XattrFlags::empty()).unwrap_or_default();
+}
+
+pub(super) fn is_completely_restored(path: &Path) -> bool {
+    getxattr(path, RESTORED_ATTRIBUTE, &mut [0_u8; 1][..]).is_ok()
 }
 
 fn read_end(path: &Path) -> Option<IncidentEnd> {

@@ -9,7 +9,7 @@ use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
 use super::connection::{Connection, Consent};
-use super::earlier_file::{find_predecessor, record_restore};
+use super::earlier_file::{find_predecessor, record_complete_restore, record_restore};
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
 use super::key_file::file_reader::{Contents, KeyReader};
@@ -148,6 +148,9 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         confirm_file(session, &arguments.source, &contents).await?;
         result = restore_file(session, path, contents.keys, &slots).await?.to_string();
         record_restore(path);
+        if contents.slots.is_subset(&slots) {
+            record_complete_restore(path);
+        }
     }
 
     let missing =

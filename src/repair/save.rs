@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::connection::Connection;
-use super::earlier_file::{EarlierFile, give_name_to_newer, require_similar_size};
+use super::earlier_file::{EarlierFile, give_name_to_newer, is_completely_restored, require_similar_size};
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
 use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
@@ -62,7 +62,8 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     let earlier = EarlierFile::examine(session, path).await;
     let is_superseded =
         earlier.as_ref().is_some_and(|earlier| is_superseded(&session.view, earlier, &target));
-    let protected = if is_superseded { None } else { earlier.and_then(|earlier| earlier.origin) };
+    let has_other_copy = is_superseded || is_completely_restored(path);
+    let protected = if has_other_copy { None } else { earlier.and_then(|earlier| earlier.origin) };
     let replaced = protected.filter(|origin| origin.is_replaced_on(&session.view, &info));
     let mut obstacle = replaced.map(|origin| {
         format!(

@@ -155,6 +155,17 @@ fn file_that_was_saved_under_the_hold_stays_although_its_replica_reported_a_link
 }
 
 #[test]
+fn restored_file_gives_its_name_to_the_next_save() {
+    skip_without_server!();
+    let shard = Shard::new();
+    shard.rescue_replica();
+    shard.operator.run(&format!("restore keys {} --yes", shard.primary())).expect(0, "100 keys restored");
+    await_that("the replica has the keys", || count_keys(&shard.cluster, shard.replica()) == 100);
+
+    shard.save(0, "The earlier file is kept");
+}
+
+#[test]
 fn repeated_steps_keep_the_keys_of_the_first_call() {
     skip_without_server!();
     let shard = Shard::new();
