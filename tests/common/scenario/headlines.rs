@@ -62,11 +62,9 @@ fn list_words(sentence: &str) -> BTreeSet<String> {
 fn remove_names(headline: &str, view: &ClusterView) -> String {
     let mut plain = headline.to_owned();
     for member in &view.members {
-        // A headline has an apostrophe in the place of a backquote.
-        let name = member.label.replace('`', "'");
-        if !headline.contains(&name) {
-            continue;
-        }
+        // In a notification, a headline has an apostrophe in the place of a backquote.
+        let names = [member.label.to_string(), member.label.replace('`', "'")];
+        let Some(name) = names.into_iter().find(|name| headline.contains(name)) else { continue };
 
         if let Some(remark) = view.write_remark(member, "") {
             plain = plain.replace(&format!(" ({remark})"), "").replace(&format!("({remark}, "), "(");
