@@ -62,8 +62,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     let earlier = EarlierFile::examine(session, path).await;
     let is_superseded =
         earlier.as_ref().is_some_and(|earlier| is_superseded(&session.view, earlier, &target));
-    let has_other_copy = is_superseded || is_completely_restored(path);
-    let protected = if has_other_copy { None } else { earlier.and_then(|earlier| earlier.origin) };
+    let protected = if is_superseded { None } else { earlier.and_then(|earlier| earlier.origin) };
     let replaced = protected.filter(|origin| origin.is_replaced_on(&session.view, &info));
     let mut obstacle = replaced.map(|origin| {
         format!(
@@ -118,7 +117,8 @@ fn is_superseded(view: &ClusterView, earlier: &EarlierFile, target: &Target) -> 
     let has_incident = find_member(view, target).is_some_and(|node| {
         if node.link().is_some() { !is_replicated(view, node) } else { is_outdated_primary(view, node) }
     });
-    earlier.is_empty || (has_incident && !earlier.is_current)
+    let is_done_with = !earlier.is_current || is_completely_restored(&earlier.path);
+    earlier.is_empty || (has_incident && is_done_with)
 }
 
 fn find_member<'a>(view: &'a ClusterView, target: &Target) -> Option<&'a Member> {

@@ -155,17 +155,6 @@ fn file_that_was_saved_under_the_hold_stays_although_its_replica_reported_a_link
 }
 
 #[test]
-fn restored_file_gives_its_name_to_the_next_save() {
-    skip_without_server!();
-    let shard = Shard::new();
-    shard.rescue_replica();
-    shard.operator.run(&format!("restore keys {} --yes", shard.primary())).expect(0, "100 keys restored");
-    await_that("the replica has the keys", || count_keys(&shard.cluster, shard.replica()) == 100);
-
-    shard.save(0, "The earlier file is kept");
-}
-
-#[test]
 fn repeated_steps_keep_the_keys_of_the_first_call() {
     skip_without_server!();
     let shard = Shard::new();
@@ -276,6 +265,7 @@ fn each_node_of_a_shard_finds_its_keys_under_its_name() {
         }
         fs::remove_file(cluster.file(primary, "dump.rdb")).unwrap_or_default();
         Fault::Killed.apply(&cluster, primary).bring_back();
+        await_that("the primary serves", || cluster.cli(primary, &["EXISTS", "{b}"]) == "0");
         operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
         cluster.all(&["CONFIG", "SET", "masterauth", ""]);
 
