@@ -40,6 +40,7 @@ impl Shard {
         let stopped = Fault::Killed.apply(&self.cluster, self.primary());
         fs::remove_file(self.cluster.file(self.primary(), "dump.rdb")).unwrap_or_default();
         stopped.bring_back();
+        await_that("the primary serves", || self.cluster.cli(self.primary(), &["EXISTS", "{b}"]) == "0");
     }
 
     fn hold(&self) {

@@ -13,6 +13,7 @@ const UNITS: [&str; 12] = ["%", "B", "kB", "MB", "GB", "µs", "ms", "s", "min", 
 
 /// What the brief report depends on besides the results.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct BriefOptions {
     /// What it shares with the whole report.
     pub text: TextOptions,
