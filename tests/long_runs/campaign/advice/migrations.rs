@@ -2,6 +2,7 @@
 
 use std::net::TcpListener;
 
+use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries};
 use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
 use super::stage::{Stage, watch};
@@ -257,6 +258,7 @@ fn elect_replica_before_its_first_sync(name: &'static str) -> Outcome {
     stage.cluster.cli(&moved, &["CONFIG", "SET", "masterauth", ""]);
 
     // The steps only save the keys. The first shard has lost its own keys, and the second one its replica.
+    stage.keys = KEYS_OF_OTHER_SHARDS;
     stage.remaining_checks = &["orphaned_keys", "data_lost", "replicas_missing"];
     stage.finish()
 }
