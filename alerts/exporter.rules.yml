@@ -196,7 +196,7 @@ groups:
           summary: "Too many findings: some are missing from the metrics."
           description: >-
             {{ $labels.redis_cluster }} has {{ $value }} findings without a series. Every check still has its alert. But some affected nodes
-            are missing from rediscluster_finding. First: open the status page, which lists all findings.
+            are missing from the metrics. First: open the status page, which lists all findings.
           runbook_url: >-
             {{ with query (printf `rediscluster_up{redis_cluster=%q}` $labels.redis_cluster) }}
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/

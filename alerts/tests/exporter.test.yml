@@ -247,7 +247,7 @@ tests:
           - exp_labels: { redis_cluster: orders, priority: P3, severity: info }
             exp_annotations:
               summary: "Too many findings: some are missing from the metrics."
-              description: "orders has 7 findings without a series. Every check still has its alert. But some affected nodes are missing from rediscluster_finding. First: open the status page, which lists all findings."
+              description: "orders has 7 findings without a series. Every check still has its alert. But some affected nodes are missing from the metrics. First: open the status page, which lists all findings."
               runbook_url: http://rce-1:19121/clusters/orders
 
   - name: memory grows where nothing may be evicted (with a failed scrape), where something may, and where there is room
