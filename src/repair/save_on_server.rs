@@ -109,8 +109,8 @@ struct WrittenFile {
     keys: u64,
 }
 
-/// Lets a server write a file, and proves that it has. With `refuses_commands`, the server is a replica that must first be told to
-/// serve stale data.
+/// Lets a server write a file, and proves that it has. With `refuses_commands`, the server is a replica that first needs
+/// `replica-serve-stale-data yes`.
 async fn write_file(
     session: &mut Session,
     target: &Target,

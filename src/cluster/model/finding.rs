@@ -409,7 +409,7 @@ pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = (&'static 
     shown.map(|(key, value)| (name_evidence(key), value))
 }
 
-/// Returns the name that people read for a key of the evidence. Two keys of the JSON say `lost` for wasted memory, and cannot change
+/// Returns the name that people read for a key of the evidence. Two keys of the JSON use `lost` for wasted memory, and cannot change
 /// because they are released.
 fn name_evidence(key: &'static str) -> &'static str {
     match key {

@@ -6,7 +6,7 @@ use rce_cluster::model::error_codes::{NOAUTH, OTHER};
 use rce_cluster::model::formats::{format_number, format_percent, format_rate};
 use rce_trackers::requests::{CommandRates, ErrorLevel, Failure, RequestErrors, RequestRates};
 
-/// Share of failing calls from which the text says that every call fails. The few successful calls began before the fault.
+/// Share of failing calls from which the text states that every call fails. The few successful calls began before the fault.
 const EVERY: f64 = 0.97;
 
 /// Share by which the errors of a command and those with a code may differ, and still be the same errors.

@@ -1,4 +1,4 @@
-//! What reports say about a cluster of which no node is known, because no seed has led to one.
+//! The texts for a cluster of which no node is known, because no seed has led to one.
 
 use super::grouping::group_by_key;
 use rce_analysis::poll_result::PollResult;

@@ -1,5 +1,5 @@
 //! The report of `check` on one screen: the verdict, the shards, the most urgent problem with all its steps, and the summaries of the
-//! other problems. Its last line says what the whole report adds.
+//! other problems. Its last line lists what the whole report adds.
 //!
 //! Each block is a function that adds its lines to a `Screen`, and adds nothing if it has nothing to show.
 

@@ -1,4 +1,4 @@
-//! What the brief report says about the limits of its verdict. A check without a result is shown only if it makes the verdict unknown,
+//! The limits of the verdict in the brief report. A check without a result is shown only if it makes the verdict unknown,
 //! or if the user can mend it. The last line counts the others.
 
 use super::screen::Screen;
