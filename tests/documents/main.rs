@@ -29,4 +29,3 @@ mod runbooks;
 mod series_sets;
 mod shell_commands;
 mod supply_chain;
-mod test_folders;

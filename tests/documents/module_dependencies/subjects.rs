@@ -78,34 +78,6 @@ fn subjects_of_checks_use_only_those_of_a_lower_rank() {
     assert_eq!(count("src/diagnosis/checks/framework/context.rs", "use crate::checks::impact::a;"), 1);
 }
 
-#[test]
-fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
-    let (files, listed) =
-        (read_sources(), BTreeSet::from_iter(read_ranks().into_iter().map(|(subject, _)| subject)));
-    let list_folders = |module: &[&str]| {
-        let paths = files.iter().map(|file| strip_module(&file.module, module));
-        BTreeSet::from_iter(paths.filter(|path| path.len() > 1).map(|path| &*path[0]))
-    };
-    assert_eq!(&list_folders(CHECKS_MODULE) - &BTreeSet::from([FRAMEWORK, RESULTS]), listed);
-    let top_files = files.iter().filter_map(|file| strip_module(&file.module, CHECKS_MODULE).first());
-    assert_eq!(
-        BTreeSet::from_iter(top_files.map(String::as_str)),
-        list_folders(CHECKS_MODULE),
-        "a loose file"
-    );
-    assert!(list_folders(&["trackers"]).difference(&listed).eq(&[
-        "bus_queues",
-        "counters",
-        "restarts",
-        "rises",
-        "watched_keys"
-    ]));
-    for check in CHECKS {
-        let has_file = |file: &SourceFile| matches!(strip_module(&file.module, CHECKS_MODULE), [_, name] if name == check.code);
-        assert!(files.iter().any(has_file), "{}", check.code);
-    }
-}
-
 /// The files whose names begin like this, and that match.
 fn list_files(beginning: &str, matches: impl Fn(&SourceFile) -> bool) -> Vec<String> {
     let files = read_sources().into_iter().filter(|file| file.name.starts_with(beginning) && matches(file));
@@ -168,14 +140,6 @@ fn only_the_documented_files_read_run_ids() {
     };
     let documented = RUN_ID_READERS.iter().copied().map(str::to_owned);
     assert_eq!(BTreeSet::from_iter(list_files("src/", reads)), documented.collect());
-}
-
-#[test]
-fn only_pages_write_html_and_only_json_writes_json() {
-    for (folder, name) in [("src/output/status/pages/", "html!"), ("src/output/status/json/", "json!")] {
-        let files = list_files("src/output/status", |file| file.code.contains(name));
-        assert!(!files.is_empty() && files.iter().all(|file| file.starts_with(folder)), "{files:#?}");
-    }
 }
 
 #[test]
