@@ -196,7 +196,7 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
 async fn find_mistaken_command(seeds: &[String], timeout: Duration) -> Option<String> {
     for seed in seeds {
         let Some(message) = cli::explain_mistaken_command(seed) else { continue };
-        if !is_host(seed, timeout).await {
+        if !try_to_resolve(seed, timeout).await {
             return Some(message);
         }
     }
@@ -218,14 +218,15 @@ async fn find_mistaken_file(seeds: &[String], config: &Result<Config, ConfigErro
         };
 
         let has_port = seed.contains(':');
-        if path.is_absolute() || !(has_port || is_host(seed, timeout).await) {
+        if path.is_absolute() || !(has_port || try_to_resolve(seed, timeout).await) {
             return Some(format!("found a path, wanted the address of a node as HOST:PORT: {advice}"));
         }
     }
     None
 }
 
-async fn is_host(name: &str, timeout: Duration) -> bool {
+/// Looks up `name`, and returns whether it is the name of a host.
+async fn try_to_resolve(name: &str, timeout: Duration) -> bool {
     let address = Address::new(name, 0);
     let resolved = tokio::time::timeout(timeout, Resolver::system().resolve(&address)).await;
     matches!(resolved, Ok(Ok(_)))

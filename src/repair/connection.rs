@@ -202,9 +202,9 @@ impl Connection {
         }
     }
 
-    /// Whether the login may not even begin a transaction, as is the case for a monitoring user. The connection cannot be used
-    /// afterwards.
-    pub(super) async fn can_only_monitor(mut self) -> bool {
+    /// Tries to begin a transaction, and returns whether that is denied, as it is for a monitoring user. The connection cannot be
+    /// used afterwards.
+    pub(super) async fn probe_for_monitoring_login(mut self) -> bool {
         matches!(self.call_unchecked(&["MULTI"]).await, Err(RepairError::Denied { .. }))
     }
 

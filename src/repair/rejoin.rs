@@ -93,9 +93,15 @@ async fn bring_back(session: &mut Session, files: &mut Files<'_>) -> Result<Opti
     } else if held.is_empty() {
         session.print("No server of the shard holds back a full sync, so no key is saved or restored.");
     } else if let Err(error) = rescue(session, files, &held).await {
-        if !is_hold_late || !has_lost_race(session, files, &error).await {
+        if !is_hold_late {
             return Err(error);
         }
+
+        let has_lost_race = await_sync_after_lost_race(session, files, &error).await;
+        if !has_lost_race {
+            return Err(error);
+        }
+
         // The other nodes are still to be saved, and the holds to be ended.
         rescue(session, files, &held).await?;
     }
@@ -149,8 +155,9 @@ async fn find_late_hold(
     Ok(Some((target.clone(), settings)))
 }
 
-/// Whether a save has failed because the full sync of the node had begun before its hold was set. It waits for the end of that sync.
-async fn has_lost_race(session: &mut Session, files: &Files<'_>, error: &RepairError) -> bool {
+/// Waits for the end of a full sync that had begun before the node's hold was set. Returns whether the save has failed because of
+/// such a sync.
+async fn await_sync_after_lost_race(session: &mut Session, files: &Files<'_>, error: &RepairError) -> bool {
     let Some(id) = files.named.filter(|id| !files.saved.contains(id)) else { return false };
     if !matches!(error, RepairError::Failed(_) | RepairError::ErrorReply { .. }) {
         return false;

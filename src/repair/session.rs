@@ -174,7 +174,12 @@ impl Session {
         let Some(member) = self.view.any_replying_member() else { return false };
         let Ok(server) = self.connect_to(member.id).await else { return false };
         let error = RepairError::MonitoringLogin { node: server.target.clone() };
-        server.can_only_monitor().await && self.change_login(&error).await
+        let can_only_monitor = server.probe_for_monitoring_login().await;
+        if !can_only_monitor {
+            return false;
+        }
+
+        self.change_login(&error).await
     }
 
     /// Finds another login after this error, if nothing has changed. Returns whether there is one.

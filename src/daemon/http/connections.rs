@@ -122,9 +122,13 @@ impl ConnectionTable {
         self.tasks.join_next().await.map(|_| ())
     }
 
-    /// Whether the connection limit is reached.
-    pub(super) fn is_full(&mut self) -> bool {
+    /// Removes the connections that have closed from the table.
+    pub(super) fn remove_closed(&mut self) {
         self.connections.retain(|connection| !connection.task.is_finished());
+    }
+
+    /// Whether the connection limit is reached. A closed connection counts until it is removed.
+    pub(super) fn is_full(&self) -> bool {
         self.connections.len() >= self.limits.max_connections
     }
 

@@ -67,6 +67,7 @@ pub async fn serve(
     let mut waiting: Option<(TcpStream, SocketAddr)> = None;
 
     loop {
+        connections.remove_closed();
         if !connections.is_full()
             && let Some((stream, client)) = waiting.take()
         {

@@ -78,7 +78,8 @@ impl FurtherPings {
         self.idle.retain(|connection| {
             let is_watched = now.duration_since(connection.node.lock().waited_at) < WATCH_TIME;
             let max_idle_time = if is_watched { WATCH_TIME } else { IDLE_TIME };
-            connection.client.idle.lock().is_open() && now.duration_since(connection.used_at) < max_idle_time
+            let is_open = connection.client.idle.lock().probe_connection();
+            is_open && now.duration_since(connection.used_at) < max_idle_time
         });
     }
 

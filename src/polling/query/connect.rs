@@ -17,7 +17,9 @@ use super::connection_totals::ConnectionTotals;
 use super::deadline::{Deadline, QueryStep};
 use super::open_files::{classify_out_of_files, create_tcp_socket, create_unix_socket};
 use super::password_command::PasswordCommand;
-use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
+use super::protocol_detection::{
+    plain_port_error, probe_for_resp, probe_for_tls, probe_with_ping, tls_port_error,
+};
 use super::reply_reader::ByteStream;
 use super::request::Request;
 use super::tls::{HandshakeError, TlsClient};
@@ -126,7 +128,7 @@ impl Connector {
         addresses: &[SocketAddr],
         deadline: Deadline,
     ) {
-        let test = async { Some(speaks_tls(connect_any(addresses, deadline).await.ok()?).await) };
+        let test = async { Some(probe_for_tls(connect_any(addresses, deadline).await.ok()?).await) };
         if self.fallback.is_plain()
             && matches!(cause, ErrorCause::TlsPort | ErrorCause::ConnectionClosed)
             && deadline.run(QueryStep::Connect, test).await == Ok(Some(true))
@@ -151,8 +153,8 @@ impl Connector {
     ) -> Option<ClassifiedError> {
         let stream = connect_any(addresses, deadline).await.ok()?;
         let is_proxy = match self.current_tls() {
-            Some(tls) => replies_to_ping(tls.handshake(stream, target.host()?).await.ok()?.0).await,
-            None => replies_to_ping(stream).await,
+            Some(tls) => probe_with_ping(tls.handshake(stream, target.host()?).await.ok()?.0).await,
+            None => probe_with_ping(stream).await,
         };
         if is_proxy {
             let text =
@@ -160,7 +162,7 @@ impl Connector {
             return Some(QueryError::Unsupported(text.to_owned()).with_cause(ErrorCause::Proxy));
         }
 
-        let is_tls = !self.uses_tls() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
+        let is_tls = !self.uses_tls() && probe_for_tls(connect_any(addresses, deadline).await.ok()?).await;
         is_tls.then(tls_port_error)
     }
 
@@ -228,7 +230,7 @@ impl Connector {
         // On a plain port a server waits for the end of a line, and cannot be told from one that hangs.
         let test_late = async {
             tokio::time::sleep(deadline.remaining() / 2).await;
-            is_plain_port(addresses, deadline).await
+            probe_plain_port(addresses, deadline).await
         };
         let handshake = async {
             tokio::select! {
@@ -250,7 +252,12 @@ impl Connector {
         // With any other cause, such as a certificate, the server has shown that it speaks TLS.
         let may_lack_tls =
             matches!(error.cause, ErrorCause::PlainPort | ErrorCause::UnusableTlsFile | ErrorCause::Other);
-        if !(is_ambiguous && may_lack_tls && is_plain_port(addresses, deadline).await) {
+        if !is_ambiguous || !may_lack_tls {
+            return Err(error);
+        }
+
+        let is_plain = probe_plain_port(addresses, deadline).await;
+        if !is_plain {
             return Err(error);
         }
 
@@ -287,10 +294,10 @@ fn without_tls(stream: TcpStream) -> OpenStream {
     (Box::new(stream), CertificateExpiry::default())
 }
 
-/// Whether a server replies without TLS before the deadline.
-async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
+/// Sends a PING without TLS on a new connection. Returns whether a server replies before the deadline.
+async fn probe_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
     let Ok(stream) = connect_any(addresses, deadline).await else { return false };
-    deadline.run(QueryStep::FirstReply, speaks_resp(stream)).await == Ok(true)
+    deadline.run(QueryStep::FirstReply, probe_for_resp(stream)).await == Ok(true)
 }
 
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets

@@ -121,10 +121,10 @@ impl Connection {
         }
     }
 
-    /// Whether the connection can take another request. It cannot if there is anything to read: the end of the connection,
-    /// or bytes that no command requested and that would be taken for the next reply. Nor if a certificate expires within
-    /// `certificate_seconds`.
-    pub(super) fn is_reusable(&mut self, certificate_seconds: f64) -> bool {
+    /// Tries to read a byte, and returns whether the connection can take another request. It cannot if there is anything to
+    /// read: the end of the connection, or bytes that no command requested and that would be taken for the next reply. Nor if a
+    /// certificate expires within `certificate_seconds`.
+    pub(super) fn probe_for_reuse(&mut self, certificate_seconds: f64) -> bool {
         !self.is_broken
             && (self.ping == PingState::Sent || self.stream.read(&mut [0]).now_or_never().is_none())
             && !self.needs_certificate_check(Instant::now(), system_clock::wall_time(), certificate_seconds)
@@ -314,14 +314,14 @@ mod tests {
         let new =
             |stream| Connection::new(Box::new(stream), Request::default(), CertificateExpiry::default());
         let mut connection = new(client);
-        assert!(connection.is_reusable(0.0));
+        assert!(connection.probe_for_reuse(0.0));
         server.write_all(b":1\r\n").await.unwrap();
-        assert!(!connection.is_reusable(0.0));
+        assert!(!connection.probe_for_reuse(0.0));
 
         let (client, server) = tokio::io::duplex(64);
         let mut connection = new(client);
         drop(server);
-        assert!(!connection.is_reusable(0.0));
+        assert!(!connection.probe_for_reuse(0.0));
     }
 
     #[tokio::test]
@@ -333,7 +333,7 @@ mod tests {
         server.write_all(b"+PO").await.unwrap();
         assert!(connection.read_pong() == PingState::Sent);
         server.write_all(b"NG\r\n:1\r\n").await.unwrap();
-        assert!(connection.is_reusable(0.0));
+        assert!(connection.probe_for_reuse(0.0));
         let request = connection.next_request(Commands::Only(&[]));
         let deadline = Deadline::after(Instant::now(), Duration::from_secs(10));
         assert_eq!(connection.exchange(&request, deadline).await.unwrap().0, [Reply::Int(1)]);
@@ -349,6 +349,6 @@ mod tests {
         let deadline = Deadline::after(Instant::now(), Duration::from_secs(10));
         let (replies, _) = connection.exchange(&request, deadline).await.unwrap();
         assert_eq!(replies[0], Reply::Status("PONG".into()));
-        assert!(!connection.is_reusable(0.0));
+        assert!(!connection.probe_for_reuse(0.0));
     }
 }

@@ -348,7 +348,7 @@ impl NodeClient {
         if matches!(commands, Commands::Due(..))
             && let Err(QueryFailure { reason, .. }) = &mut result
             && matches!(reason.error, QueryError::Connect(_))
-            && self.replies_to_single_ping(login, deadline).await
+            && self.probe_with_single_ping(login, deadline).await
         {
             let text = "the server replies to a single PING, and closes the connection for longer replies";
             *reason = QueryError::Connect(text.to_owned()).with_cause(ErrorCause::RepliesCutOff);
@@ -386,8 +386,9 @@ impl NodeClient {
         Ok(connection)
     }
 
-    /// Whether a server that has closed a new connection runs: it does so when replies exceed `client-output-buffer-limit`.
-    async fn replies_to_single_ping(&mut self, login: Option<&Login>, deadline: Deadline) -> bool {
+    /// Sends a single PING to a server that has closed a new connection, and returns whether the server runs. A running server
+    /// closes connections whose replies exceed `client-output-buffer-limit`.
+    async fn probe_with_single_ping(&mut self, login: Option<&Login>, deadline: Deadline) -> bool {
         let Ok(connection) = self.connect(login, deadline).await else {
             return false;
         };

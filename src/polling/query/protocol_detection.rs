@@ -26,18 +26,19 @@ pub(super) fn plain_port_error() -> ClassifiedError {
     QueryError::Tls(PLAIN_PORT.to_owned()).with_cause(ErrorCause::PlainPort)
 }
 
-/// Whether a PING alone gets its reply, or a request for the password.
-pub(super) async fn replies_to_ping(stream: impl ByteStream) -> bool {
+/// Sends a PING alone. Returns whether it gets its reply, or a request for the password.
+pub(super) async fn probe_with_ping(stream: impl ByteStream) -> bool {
     matches!(exchange(stream, PING).await.as_ref(), Some(b"+PONG" | b"-NOAU"))
 }
 
-/// Whether a PING gets any reply in the Redis protocol: a server that is loading, busy or cannot save replies with an error.
-pub(super) async fn speaks_resp(stream: impl ByteStream) -> bool {
+/// Sends a PING. Returns whether it gets any reply in the Redis protocol: a server that is loading, busy or cannot save
+/// replies with an error.
+pub(super) async fn probe_for_resp(stream: impl ByteStream) -> bool {
     matches!(exchange(stream, PING).await, Some([b'+' | b'-', ..]))
 }
 
-/// Whether the beginning of a TLS handshake gets a reply.
-pub(super) async fn speaks_tls(stream: impl ByteStream) -> bool {
+/// Begins a TLS handshake. Returns whether that gets a reply.
+pub(super) async fn probe_for_tls(stream: impl ByteStream) -> bool {
     let Some(hello) = build_client_hello() else { return false };
     exchange(stream, &hello).await.is_some_and(|start| is_tls_record(&start))
 }

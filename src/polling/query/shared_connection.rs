@@ -78,9 +78,9 @@ impl IdleConnection {
         }
     }
 
-    /// Whether it has a connection that the server has not closed.
-    pub(crate) fn is_open(&mut self) -> bool {
-        self.connection.as_mut().is_some_and(|connection| connection.is_reusable(0.0))
+    /// Tries to read from the idle connection. Returns whether there is one that the server has not closed.
+    pub(crate) fn probe_connection(&mut self) -> bool {
+        self.connection.as_mut().is_some_and(|connection| connection.probe_for_reuse(0.0))
     }
 
     /// Whether the node may have stalled since its last poll.
@@ -97,7 +97,7 @@ impl IdleConnection {
     /// Takes the connection for a query, which continues the wait for an unanswered PING.
     pub(super) fn take_for_query(&mut self, certificate_seconds: f64) -> Option<Box<Connection>> {
         self.read_pong(now());
-        self.connection.take_if(|connection| !connection.is_reusable(certificate_seconds));
+        self.connection.take_if(|connection| !connection.probe_for_reuse(certificate_seconds));
         match self.connection {
             Some(_) => self.start_wait(),
             None => self.end_request(None),

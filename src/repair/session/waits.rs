@@ -107,7 +107,7 @@ impl Session {
                 // A server that was just started at a new address is not in the node tables yet.
                 Err(RepairError::Refused(Refusal::UnknownNode(_)))
                     if (parse_target(name).is_some() || self.may_be_new_pod(name))
-                        && wait.goes_on(name, None).await =>
+                        && wait.pause_before_retry(name, None).await =>
                 {
                     self.look().await;
                     continue;
@@ -123,7 +123,7 @@ impl Session {
 
             let reason = member.and_then(Member::query_error).cloned();
             if reason.as_ref().is_some_and(is_about_login)
-                || !wait.goes_on(name, member.and_then(Member::info)).await
+                || !wait.pause_before_retry(name, member.and_then(Member::info)).await
             {
                 let target = member.and_then(Member::replies_at).cloned().or(parse_target(name));
                 let target = target.unwrap_or_else(|| Target::Unix(name.into()));
@@ -181,7 +181,7 @@ impl Session {
                 Err(error @ RepairError::NoReply { .. }) => (None, error),
                 Err(error) => return Err(error),
             };
-            if !wait.goes_on(&target.to_string(), info.as_ref()).await {
+            if !wait.pause_before_retry(&target.to_string(), info.as_ref()).await {
                 return Err(error);
             }
         }
@@ -209,7 +209,7 @@ impl LoadingWait {
     }
 
     /// Pauses, and returns whether to try again. `info` is the reply of the server, if there was one.
-    async fn goes_on(&mut self, name: &str, info: Option<&Info>) -> bool {
+    async fn pause_before_retry(&mut self, name: &str, info: Option<&Info>) -> bool {
         let loaded_bytes = info.and_then(|info| info.unsigned("loading_loaded_bytes"));
         if loaded_bytes > self.loaded_bytes {
             self.end = Instant::now() + NODE_WAIT;

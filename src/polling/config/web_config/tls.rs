@@ -82,8 +82,8 @@ impl Validator<'_> {
                 self.section.inconsistent("cipher_suites", format!("for these versions: {error}"));
             })
             .ok()?;
-        if self.http2 && versions.contains(&&version::TLS12) && !self.has_suite_for_http2(&raw.cipher_suites)
-        {
+        if self.http2 && versions.contains(&&version::TLS12) && !has_suite_for_http2(&raw.cipher_suites) {
+            self.report_missing_http2_suite();
             return None;
         }
 
@@ -117,18 +117,12 @@ impl Validator<'_> {
         self.section.invalid(name, message);
     }
 
-    /// Whether the cipher suites are not listed, or include one that HTTP/2 needs. Records an error otherwise: as in Go, such a
-    /// list is refused, whatever clients support.
-    fn has_suite_for_http2(&mut self, suites: &Names) -> bool {
-        let names: Vec<&str> = suites.iter().flatten().flatten().map(|Text(name)| name.as_str()).collect();
-        let has_one = names.is_empty() || names.iter().any(|name| HTTP2_SUITES.contains(name));
-        if !has_one {
-            let wanted = HTTP2_SUITES.join(" or ");
-            let message =
-                format!("wanted {wanted} among them: HTTP/2 demands it; or http_server_config.http2: false");
-            self.section.inconsistent("cipher_suites", message);
-        }
-        has_one
+    /// Reports that HTTP/2 can use none of the listed cipher suites. As in Go, such a list is refused, whatever clients support.
+    fn report_missing_http2_suite(&mut self) {
+        let wanted = HTTP2_SUITES.join(" or ");
+        let message =
+            format!("wanted {wanted} among them: HTTP/2 demands it; or http_server_config.http2: false");
+        self.section.inconsistent("cipher_suites", message);
     }
 
     /// Parses the PEM text of a key, or of the file that the key with `_file` names. Returns nothing if neither is given,
@@ -317,4 +311,10 @@ fn iana_name(suite: SupportedCipherSuite) -> &'static str {
 /// The text of a key, unless it is empty.
 fn given(text: &Option<Text>) -> Option<&str> {
     text.as_ref().map(|Text(text)| text.as_str()).filter(|text| !text.is_empty())
+}
+
+/// Whether the cipher suites are not listed, or include one that HTTP/2 needs.
+fn has_suite_for_http2(suites: &Names) -> bool {
+    let names: Vec<&str> = suites.iter().flatten().flatten().map(|Text(name)| name.as_str()).collect();
+    names.is_empty() || names.iter().any(|name| HTTP2_SUITES.contains(name))
 }
