@@ -17,7 +17,7 @@ use super::keys::missing::{count_missing_in_file, count_missing_on_server, descr
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
-use if_lost::{NO_PROOF, Selection, require_no_doubt, select_empty_owners, select_lost_slots};
+use if_lost::{Selection, require_no_doubt, select_empty_owners, select_lost_slots};
 use merge::{describe_merge, find_foreign_origin};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -138,7 +138,7 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
     }
 
     let Selection { restored: slots, doubtful } = select_slots(session, &contents, arguments).await?;
-    let mut result = NO_PROOF.to_owned();
+    let mut result = None;
     if !slots.is_empty() {
         let missing = count_missing_in_file(session, path, &slots).await;
         let scope =
@@ -146,7 +146,8 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
 
         confirm_file(session, &arguments.source, &contents).await?;
-        result = restore_file(session, path, contents.keys, &slots).await?.to_string();
+        let tally = restore_file(session, path, contents.keys, &slots).await?;
+        result = Some(tally.to_string());
         record_restore(path);
         if contents.slots.is_subset(&slots) {
             record_complete_restore(path);
@@ -226,7 +227,7 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     }
 
     let Selection { restored: slots, doubtful } = select_slots(session, &reader.contents, arguments).await?;
-    let mut result = NO_PROOF.to_owned();
+    let mut result = None;
     if slots.is_empty() {
         // The writer of a pipe fails unless all its output is read.
         reader.verify(session.terminal).await?;
@@ -237,7 +238,8 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
             if may_merge { Source::ForeignStream(&mut reader, checked) } else { Source::File(&mut reader) };
         let restorer = Restorer::start(session).await?;
         let _permit = session.reserve_transfer().await;
-        result = transfer(session, restorer, first, source, &slots).await?.to_string();
+        let tally = transfer(session, restorer, first, source, &slots).await?;
+        result = Some(tally.to_string());
     }
 
     if reader.contents.is_empty() {
@@ -277,7 +279,7 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
         if arguments.if_lost { select_empty_owners(session, &SlotSet::all()) } else { Selection::all() };
     let doubtful_keys = if doubtful.is_empty() { Some(0) } else { count_missing(session, &doubtful).await };
     if slots.is_empty() {
-        return require_no_doubt(session, doubtful_keys, NO_PROOF.to_owned());
+        return require_no_doubt(session, doubtful_keys, None);
     }
 
     let keys = count_keys(info);
@@ -300,7 +302,7 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
             "{target} {change} meanwhile, so keys can be missing. So far: {tally}"
         )));
     }
-    require_no_doubt(session, doubtful_keys, format!("{tally}{}", tally.describe_rest(keys)))
+    require_no_doubt(session, doubtful_keys, Some(format!("{tally}{}", tally.describe_rest(keys))))
 }
 
 /// A temporary server often lacks the TLS of its cluster. It gets the password in plain text only if its URL asks for that.

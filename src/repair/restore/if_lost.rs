@@ -6,8 +6,8 @@ use crate::session::Session;
 use rce_cluster::model::formats::{format_keys, join_first};
 use rce_cluster::model::slots::SlotSet;
 
-/// The result of a run without any proof.
-pub(super) const NO_PROOF: &str = "No key is restored: no loss since the save is proven. To restore anyway, leave out --if-lost. \
+/// The last line of a restore that finds no proof of a loss.
+const NO_PROOF: &str = "No key is restored: no loss since the save is proven. To restore anyway, leave out --if-lost. \
     Keys that clients have deleted then come back.";
 
 /// The slots of a source, by what a restore does with their keys. The other slots have had no loss.
@@ -83,19 +83,19 @@ pub(super) fn select_empty_owners(session: &Session, slots: &SlotSet) -> Selecti
 }
 
 /// Fails unless the cluster has all keys of the doubtful slots. `missing` is the number of those that it lacks, if that is known.
-/// `result` describes what was restored to the other slots.
+/// `result` describes what was restored to the other slots, and is `None` if no loss was proven.
 pub(super) fn require_no_doubt(
     session: &mut Session,
     missing: Option<u64>,
-    result: String,
+    result: Option<String>,
 ) -> Result<String> {
     let lack = match missing {
-        Some(0) => return Ok(result),
+        Some(0) => return Ok(result.unwrap_or_else(|| NO_PROOF.to_owned())),
         Some(keys) => format!("The cluster still lacks {} of the source.", format_keys(keys)),
         None => "The cluster may still lack keys of the source.".to_owned(),
     };
 
-    if result != NO_PROOF {
+    if let Some(result) = result {
         session.print(result);
     }
     session.set_way_forward([]);
