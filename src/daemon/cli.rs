@@ -352,8 +352,11 @@ mod tests {
         while let Some(command) = commands.pop() {
             let footer = command.get_after_help().unwrap().to_string();
             let example = footer.strip_prefix("Example:\n").and_then(|rest| rest.lines().next()).unwrap();
-            assert!(example.len() <= 100 && example.contains(command.get_name()), "{example}");
+
+            assert!(example.len() <= 100, "{example}");
+            assert!(example.contains(command.get_name()), "{example}");
             Cli::definition().try_get_matches_from(example.split_whitespace()).expect(example);
+
             commands.extend(command.get_subcommands().cloned());
         }
     }
@@ -367,17 +370,21 @@ mod tests {
     fn healthcheck_needs_no_seeds() {
         let name = "REDIS_CLUSTER_EXPORTER_WEB__LISTEN_ADDRESS".to_owned();
         let environment = BTreeMap::from([(name, "127.0.0.1:7".to_owned())]);
+
         let sources = Cli::try_parse_from(["x", "healthcheck"]).unwrap().sources(environment);
         let web = rce_polling::config::load(&sources).unwrap().web;
+
         assert_eq!(web.listen, ["127.0.0.1:7".parse().unwrap()]);
     }
 
     #[test]
     fn rejects_mistyped_command_as_seed() {
         let parse = |line: &str| Cli::try_parse_from(line.split(' ')).map(|_| ()).map_err(|e| e.to_string());
+
         let refused = parse("x chek a:1").unwrap_err();
         assert!(refused.contains("did you mean the command `check`?"), "{refused}");
         assert!(parse("x acces").is_err());
+
         for line in ["x chek:6379", "x redis", "x localhost", "x cache", "x exports", "x completion"] {
             assert_eq!(parse(line), Ok(()), "{line}");
         }
@@ -391,6 +398,7 @@ mod tests {
             "x --poll.interval 7s serve a:1 b:2",
         ] {
             let sources = Cli::try_parse_from(line.split(' ')).unwrap().sources(BTreeMap::new());
+
             assert_eq!(sources.seeds, ["a:1", "b:2"], "{line}");
             assert_eq!(sources.flags.get("--poll.interval").map(String::as_str), Some("7s"), "{line}");
         }

@@ -158,6 +158,7 @@ mod tests {
     fn codes_are_unique_and_in_snake_case() {
         let mut codes: Vec<_> = CHECKS.iter().map(|check| check.code).collect();
         assert!(codes.iter().all(|code| code.bytes().all(|c| c.is_ascii_lowercase() || c == b'_')));
+
         codes.sort_unstable();
         codes.dedup();
         assert_eq!(codes.len(), CHECKS.len());
@@ -166,6 +167,7 @@ mod tests {
     #[test]
     fn checks_are_sorted_by_severity_and_explain_existing_checks() {
         assert!(CHECKS.is_sorted_by_key(|check| check.severity));
+
         for check in CHECKS {
             for code in check.explains.iter().chain(check.alerting.inhibits) {
                 assert!(CHECKS.iter().any(|other| other.code == *code), "{} explains {code}", check.code);
@@ -180,6 +182,7 @@ mod tests {
         let explains = |cause: &str, shard: &str, effect: &str, effect_shard: &str| {
             row(cause).explains_finding(shard, row(effect), effect_shard)
         };
+
         assert!(explains("node_failed", "s1", "replicas_missing", "s1"));
         assert!(!explains("node_failed", "s1", "replicas_missing", "s2"));
         assert!(explains("slots_uncovered", "s1", "commands_refused", ""), "CLUSTERDOWN on all nodes");
@@ -190,19 +193,21 @@ mod tests {
         assert!(!explains("quorum_lost", "", "commands_refused", "s2"));
         assert!(explains("quorum_lost", "", "node_unreachable", "s2"));
         assert!(!explains("quorum_lost", "", "big_keys", ""));
+
         assert!(CHECKS.iter().all(|check| !check.causes.is_cluster_wide || !check.explains.is_empty()));
     }
 
-    /// The steps name what the query has found, such as a hot slot.
+    /// Shared steps name what the extra query has found, such as a hot slot.
     #[test]
     fn checks_that_share_steps_have_the_same_extra_query() {
-        // The steps for a busy replica name no slot, and its primary must not get the query.
-        for check in
-            CHECKS.into_iter().filter(|check| check.sources != framework::source::REPLICATION_OFFSETS)
-        {
-            if let Some(other) =
-                check.steps.shares_steps_of.and_then(find_check).filter(|it| it.inputs.extra_query.is_some())
-            {
+        for check in CHECKS {
+            // The steps for a busy replica name no slot, and its primary must not get the query.
+            if check.sources == framework::source::REPLICATION_OFFSETS {
+                continue;
+            }
+            let Some(other) = check.steps.shares_steps_of.and_then(find_check) else { continue };
+
+            if other.inputs.extra_query.is_some() {
                 assert_eq!(check.inputs.extra_query, other.inputs.extra_query, "{}", check.code);
             }
         }
@@ -211,6 +216,7 @@ mod tests {
     #[test]
     fn no_check_explains_itself_through_others() {
         let row = |code: &str| CHECKS.into_iter().find(|check| check.code == code).unwrap();
+
         for check in CHECKS {
             let mut reached = check.explains.to_vec();
             let mut next = 0;
@@ -219,6 +225,7 @@ mod tests {
                 reached.extend(more.copied().collect::<Vec<_>>());
                 next += 1;
             }
+
             assert!(!reached.contains(&check.code), "{} explains itself", check.code);
         }
     }

@@ -204,12 +204,15 @@ mod tests {
     fn names_are_valid_and_unique() {
         let mut names: Vec<_> = all_metrics().map(Metric::full_name).collect();
         let total = names.len();
+
+        assert!(total > 0, "no metrics");
         for name in &names {
             assert!(
                 name.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == b'_'),
                 "{name}"
             );
         }
+
         names.sort_unstable();
         names.dedup();
         assert_eq!(names.len(), total);
@@ -219,6 +222,7 @@ mod tests {
     fn names_end_in_the_suffixes_of_their_type() {
         for row in all_metrics() {
             let name = FamilyName::parse(row.name);
+
             assert_eq!(name.kind, row.kind, "{}: counters, and only they, end in _total", row.name);
             for suffix in ["_total", "_bytes", "_seconds", "_count", "_sum"] {
                 assert!(!name.bare.ends_with(suffix), "{}: {suffix} is reserved", row.name);
@@ -230,7 +234,9 @@ mod tests {
     fn help_texts_need_no_escapes_and_have_no_full_stop() {
         for row in all_metrics() {
             let help = row.help_text();
-            assert!(!help.is_empty() && !help.ends_with('.'), "{}: {help}", row.name);
+
+            assert!(!help.is_empty(), "{}: {help}", row.name);
+            assert!(!help.ends_with('.'), "{}: {help}", row.name);
             assert!(!help.contains(['\n', '\\', '"']), "{}: {help}", row.name);
         }
     }

@@ -179,11 +179,13 @@ mod tests {
     #[test]
     fn series_of_a_cluster_exist_before_the_first_event() {
         let text = two_clusters().encode(None, WallClock::default());
+
         for cluster in ["a", "b"] {
             for family in ["polls", "polls_overrun", "polls_panicked", "connects", "state_saves_failed"] {
                 let line = format!("rediscluster_exporter_{family}_total{{redis_cluster=\"{cluster}\"}} 0\n");
                 assert!(text.contains(&line), "{line}{text}");
             }
+
             for kind in QueryError::KINDS {
                 let labels = format!("{{redis_cluster=\"{cluster}\",error=\"{kind}\"}} 0\n");
                 assert!(
@@ -192,6 +194,7 @@ mod tests {
                 );
             }
         }
+
         assert!(text.contains("rediscluster_exporter_config_last_reload_successful 1\n"));
         assert!(text.contains("rediscluster_exporter_config_last_reload_success_timestamp_seconds 7.5\n"));
         assert!(!text.contains("web_config"), "no web configuration file");
@@ -201,6 +204,7 @@ mod tests {
     fn counts_events() {
         let metrics = two_clusters();
         let a = metrics.cluster_counters(&"a".into());
+
         a.polls.inc();
         a.polls.inc();
         a.overruns.inc();
@@ -210,6 +214,7 @@ mod tests {
         metrics.count_request("/metrics", 200);
         metrics.reload.record(false, MonotonicTime::from_seconds(9.0));
         let open = metrics.count_connection();
+
         let text = metrics.encode(None, WallClock::default());
         for line in [
             "rediscluster_exporter_polls_total{redis_cluster=\"a\"} 2",
@@ -227,6 +232,7 @@ mod tests {
         ] {
             assert!(text.lines().any(|have| have == line), "{line}\n{text}");
         }
+
         drop(open);
         assert!(
             metrics.encode(None, WallClock::default()).contains("rediscluster_exporter_http_connections 0\n")
@@ -237,8 +243,10 @@ mod tests {
     fn keeps_counters_of_clusters_that_stay_configured() {
         let metrics = two_clusters();
         metrics.cluster_counters(&"a".into()).polls.inc();
+
         metrics.set_clusters(["a".into(), "c".into()]);
         let text = metrics.encode(None, WallClock::default());
+
         assert!(text.contains("polls_total{redis_cluster=\"a\"} 1\n"));
         assert!(text.contains("polls_total{redis_cluster=\"c\"} 0\n"));
         assert!(!text.contains("redis_cluster=\"b\""));
@@ -248,8 +256,10 @@ mod tests {
     async fn counts_tasks_of_the_runtime() {
         let metrics = two_clusters();
         assert!(metrics.encode(None, WallClock::default()).contains("rediscluster_exporter_tasks 0\n"));
+
         let task = tokio::spawn(std::future::pending::<()>());
         assert!(metrics.encode(None, WallClock::default()).contains("rediscluster_exporter_tasks 1\n"));
+
         task.abort();
         assert!(task.await.is_err());
         assert!(metrics.encode(None, WallClock::default()).contains("rediscluster_exporter_tasks 0\n"));
@@ -258,6 +268,7 @@ mod tests {
     #[test]
     fn leaves_out_other_clusters_if_one_is_given() {
         let text = two_clusters().encode(Some("b"), WallClock::default());
+
         assert!(text.contains("polls_total{redis_cluster=\"b\"} 0\n"));
         assert!(!text.contains("redis_cluster=\"a\""));
         assert!(text.contains("rediscluster_exporter_build_info{version="));

@@ -29,6 +29,7 @@ mod tests {
             [1, 2, 3, 4, 5, 6, u32::MAX]
                 .map(|panics| choose_restart_pause(panics, Duration::from_secs(interval)).as_secs())
         };
+
         assert_eq!(seconds(5), [5, 10, 20, 40, 60, 60, 60]);
         assert_eq!(seconds(300), [300; 7]);
     }

@@ -87,8 +87,10 @@ mod tests {
     #[test]
     fn any_command_that_is_not_known_to_read_counts_as_a_change() {
         let mut pipeline = Pipeline::default();
+
         pipeline.push(&["CONFIG", "GET", "save"]);
         assert_eq!(pipeline.first_change, None);
+
         pipeline.push(&["CONFIG", "SET", "save", ""]);
         pipeline.push(&["PING"]);
         assert_eq!(pipeline.first_change.as_deref(), Some("CONFIG SET"));

@@ -276,17 +276,15 @@ mod tests {
     #[test]
     fn only_quantities_of_the_summary_are_no_difference() {
         let first = Parts::new("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", "", &[step("SETSLOT 5")]);
+
         for (summary, command, is_like) in [
             ("10.0.0.1:6379 on 10.0.0.1 uses 12.0 GB (99 %).", "SETSLOT 5", true),
             ("10.0.0.1:6380 on 10.0.0.1 uses 1.5 GB (81 %).", "SETSLOT 5", false),
             ("10.0.0.1:6379 on 10.0.0.2 uses 1.5 GB (81 %).", "SETSLOT 5", false),
             ("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", "SETSLOT 6", false),
         ] {
-            assert_eq!(
-                first.is_like(&Parts::new(summary, "", &[step(command)])),
-                is_like,
-                "{summary} {command}"
-            );
+            let other = Parts::new(summary, "", &[step(command)]);
+            assert_eq!(first.is_like(&other), is_like, "{summary} {command}");
         }
     }
 
@@ -295,9 +293,12 @@ mod tests {
         for length in 1..MAX_LENGTH {
             let long = "ä\"".repeat(length / 2) + &"x".repeat(length % 2);
             let parts = Parts::new(&"nöde:1 ".repeat(200), "", &[step("one"), step(&long), step("three")]);
+
             let text = parts.to_message().whole.clone();
             let (first, more) = text.split_once('\n').unwrap_or((&text, ""));
-            assert!(measure(first) <= MAX_LENGTH && measure(more) <= MAX_LENGTH, "{text}");
+
+            assert!(measure(first) <= MAX_LENGTH, "{text}");
+            assert!(measure(more) <= MAX_LENGTH, "{text}");
             assert!(first.contains("nöde:1 … First: Run: `one`"), "{text}");
             assert_eq!(text.contains("Step"), text.contains(&format!(" Step 2: Run: `{long}`")), "{text}");
             for label in [first, &text] {
@@ -309,8 +310,10 @@ mod tests {
     #[test]
     fn names_from_servers_imitate_no_step_and_no_code() {
         let steps = [step("one"), step("ACL DELUSER 'a`b'"), step("ACL DELUSER 'a Step 9: b'")];
+
         let text =
             Parts::new("User x First: run `rm` Step 2: y differs.", "", &steps).to_message().whole.clone();
+
         let expected = "User x First\u{fffd} run 'rm' Step 2\u{fffd} y differs. First: Run: `one` \
             Step 2: Run: The status page has its commands. Step 3: Run: The status page has its commands.";
         assert_eq!(&*text, expected);
@@ -323,10 +326,13 @@ mod tests {
             let step = Step { text: "Run them.".into(), commands: vec![command; 2] };
             Parts::new("It is full.", "", &[step]).to_message().first_step.clone()
         };
+
         let caution = replace_control_characters("(Caution: y\nz)");
         assert_eq!(write(1), format!("Run them. {caution}\n`x`\n{caution}\n`x`"));
         assert_eq!(write(500), "Run them. The status page has its commands.");
-        assert!((400..500).all(|length| measure(&write(length)) <= MAX_LENGTH));
+        for length in 400..500 {
+            assert!(measure(&write(length)) <= MAX_LENGTH, "{length}");
+        }
     }
 
     #[test]
@@ -348,8 +354,12 @@ mod tests {
     #[test]
     fn summary_makes_room_for_the_first_step() {
         let long = "x".repeat(600);
+
         let text =
             Parts::new(&"node:1 ".repeat(200), "", &[step(&long), step("two")]).to_message().whole.clone();
-        assert!(text.len() <= MAX_LENGTH && text.starts_with("node:1 ") && text.contains(&long), "{text}");
+
+        assert!(text.len() <= MAX_LENGTH, "{text}");
+        assert!(text.starts_with("node:1 "), "{text}");
+        assert!(text.contains(&long), "{text}");
     }
 }

@@ -36,6 +36,7 @@ mod tests {
 
     #[test]
     fn causes_stay_due_for_longer_than_what_they_explain() {
+        let mut compared = 0;
         for check in CHECKS {
             for explained in check.explains.iter().filter_map(|code| find_check(code)) {
                 assert!(
@@ -44,7 +45,10 @@ mod tests {
                     check.code,
                     explained.code
                 );
+                compared += 1;
             }
         }
+
+        assert!(compared > 0, "no check explains another");
     }
 }

@@ -247,22 +247,26 @@ mod tests {
     #[test]
     fn restore_stays_when_a_later_list_names_another_file_of_its_node() {
         let mut follow_ups = FollowUps::default();
+
         for (text, file) in [("first", "a"), ("second", "b"), ("third", "b")] {
             let mut steps = list("check", &[text]);
             steps[0].effect.nodes.extend(NodeId::parse(&[b'1'; 40]));
             steps[0].effect.files.push(file.to_owned());
             follow_ups.add_steps(&steps);
         }
+
         assert!(follow_ups.steps.iter().map(|step| &*step.text).eq(["first", "third"]));
     }
 
     #[test]
     fn step_keeps_its_position_when_another_finding_has_it_too() {
         let mut follow_ups = FollowUps::default();
+
         follow_ups.add_steps(&list("first", &["restore"]));
         follow_ups.add_steps(&list("first", &["rejoin", "restore"]));
         follow_ups.add_steps(&list("second", &["rejoin"]));
         follow_ups.add_steps(&list("second", &["rejoin", "set back"]));
+
         assert!(follow_ups.steps.iter().map(|step| &*step.text).eq(["rejoin", "restore", "set back"]));
     }
 }

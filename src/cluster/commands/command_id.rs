@@ -103,6 +103,7 @@ mod tests {
         for (index, id) in CommandId::ALL.into_iter().enumerate() {
             assert_eq!(id as usize, index);
         }
+
         assert_eq!(CommandId::ConfigGet.definition().name, "config_get");
         assert_eq!(CommandId::LatencyStats.definition().name, "info_latencystats");
     }
@@ -110,8 +111,10 @@ mod tests {
     #[test]
     fn names_are_unique() {
         let mut names: Vec<_> = COMMANDS.iter().map(|command| command.name).collect();
+
         names.sort_unstable();
         names.dedup();
+
         assert_eq!(names.len(), COMMANDS.len());
     }
 }

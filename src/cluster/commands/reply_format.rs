@@ -57,6 +57,7 @@ mod tests {
     #[test]
     fn detects_reply_to_another_command() {
         let pong = Reply::Status("PONG".into());
+
         assert!(ReplyFormat::Pong.matches(&pong));
         for shape in [
             ReplyFormat::InfoSections,

@@ -96,7 +96,9 @@ mod tests {
         let written = at(SECOND + 40_000);
         let server = WallTime(written.0 + AHEAD);
         let slow = ClockReading { server, sent: at(SECOND), received: at(SECOND + 50_000) };
+
         let both = ClockOffset::from_reading(&quick).intersect(ClockOffset::from_reading(&slow));
+
         let error = slow.local_time(both).seconds_since(written).abs();
         assert!(error < 0.000_3, "{error}");
     }
@@ -105,7 +107,9 @@ mod tests {
     fn drops_old_offset_when_a_clock_was_set() {
         let exchange = |server, sent| ClockReading { server, sent, received: MonotonicTime(sent.0 + 100) };
         let before = ClockOffset::from_reading(&exchange(server(AHEAD), at(0)));
+
         let after = before.intersect(ClockOffset::from_reading(&exchange(server(SECOND), at(SECOND))));
+
         let dated = exchange(server(2 * SECOND), at(2 * SECOND)).local_time(after);
         assert!(dated.seconds_since(at(2 * SECOND)) <= 0.000_1);
     }
@@ -116,9 +120,12 @@ mod tests {
         let exchange = |server| ClockReading { server, sent: at(0), received: at(SECOND) };
         let first = exchange(server(AHEAD + 1000));
         let last = exchange(server(AHEAD + SECOND - 1000));
+
         let (low, high) = ClockOffset::from_reading(&first)
             .intersect(ClockOffset::from_reading(&last))
             .bounds(WallClock::default());
-        assert!(low > 4.99 && low < 5.0 && high > 5.0 && high < 5.01, "{low} to {high}");
+
+        assert!(low > 4.99 && low < 5.0, "{low} to {high}");
+        assert!(high > 5.0 && high < 5.01, "{low} to {high}");
     }
 }

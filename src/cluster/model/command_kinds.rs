@@ -188,6 +188,7 @@ mod tests {
             ["client|setinfo", "cluster|nodes", "cluster|slots", "script|load", "json.get", "fcall", "hello"];
         let overhead = CommandKind::Overhead;
         let request = CommandKind::Request;
+
         assert_eq!(
             kinds.map(|name| CommandName::new(name).kind()),
             [overhead, overhead, request, request, request, CommandKind::Script, CommandKind::Login]
@@ -196,8 +197,13 @@ mod tests {
 
     #[test]
     fn finds_only_whole_words_of_a_list() {
-        let found = ["get", "set", "del", "hget", "et", "ge", "", "get hset"]
-            .map(|name| is_listed("get hset set del", name));
-        assert_eq!(found, [true, true, true, false, false, false, false, false]);
+        let list = "get hset set del";
+
+        for name in ["get", "set", "del"] {
+            assert!(is_listed(list, name), "{name}");
+        }
+        for name in ["hget", "et", "ge", "", "get hset"] {
+            assert!(!is_listed(list, name), "{name}");
+        }
     }
 }

@@ -57,7 +57,9 @@ mod tests {
     #[test]
     fn escaped_json_has_the_same_values() {
         let value = serde_json::json!({ "zone": "a\u{1b}\u{7f}\u{9b}\u{202e}\\\u{2028}ü" });
+
         let escaped = escape_in_json(&format!("{value:#}"));
+
         assert_eq!(replace_in_lines(&escaped), escaped);
         assert_eq!(serde_json::from_str::<serde_json::Value>(&escaped).unwrap(), value);
     }

@@ -85,6 +85,7 @@ pub fn is_server_error_code(code: &str) -> bool {
 mod tests {
     #[test]
     fn codes_are_sorted_for_binary_search() {
-        assert!(super::SERVER_ERROR_CODES.is_sorted() && super::CODES_OF_REQUESTS.is_sorted());
+        assert!(super::SERVER_ERROR_CODES.is_sorted());
+        assert!(super::CODES_OF_REQUESTS.is_sorted());
     }
 }

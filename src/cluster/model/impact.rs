@@ -126,10 +126,12 @@ mod tests {
     fn names_the_share_of_commands_only_if_it_is_known() {
         let commands = Some(CommandShare { ratio: 0.312, per_second: 4210.4 });
         let known = Impact { effect: Effect::CommandsFail, slots_ratio: 1.0 / 3.0, commands };
+
         assert_eq!(
             known.to_string(),
             "31 % of commands fail, on 33 % of the slots (4210/s before the fault)"
         );
+
         let unknown = Impact { commands: None, ..known };
         assert_eq!(unknown.to_string(), "Commands on 33 % of the slots fail");
     }

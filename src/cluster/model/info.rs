@@ -213,20 +213,24 @@ mod tests {
     fn finds_lines_by_key_and_by_prefix() {
         let info =
             Info::parse("# Memory\r\nused_memory:10\r\nratio:1.50\r\nperc:83.9%\r\n\r\ndb0:keys=5,x=1\r\n");
+
         assert_eq!(info.number("used_memory"), Some(Number::Int(10)));
         assert_eq!(info.number("ratio"), Some(Number::Float(1.5)));
         assert_eq!(info.number("perc"), Some(Number::Float(83.9)));
         assert_eq!(info.text("absent"), None);
         assert_eq!(info.with_prefix("db").collect::<Vec<_>>(), [("0", "keys=5,x=1")]);
         assert_eq!(sub_value("keys=5,x=1", "x"), Some("1"));
+
         let underflow = Info::parse("used_memory_dataset:18446744073709551000");
         let field = "used_memory_dataset";
-        assert_eq!((underflow.unsigned(field), underflow.number(field)), (None, None));
+        assert_eq!(underflow.unsigned(field), None);
+        assert_eq!(underflow.number(field), None);
     }
 
     #[test]
     fn ignores_headings_and_lines_without_colon() {
         assert_eq!(Info::parse("").text("a"), None);
+
         let empty = Info::parse("# Server\r\n\r\nno colon\r\n# Keyspace");
         assert_eq!(empty.iter().count(), 0);
         assert_eq!(
@@ -239,6 +243,7 @@ mod tests {
     fn known_layout_gives_the_same_result_as_parsing() {
         let first = "# A\r\nrole:master\r\nslaves:0\r\n\r\n# B\r\nempty:\r\nlast:a:b\r\n";
         let layout = Info::parse(first).layout().clone();
+
         let same = [
             first.to_owned(),
             first.replace("master", "slave"),
@@ -248,6 +253,7 @@ mod tests {
         for text in same {
             let parsed = Info::parse(&text);
             let with_layout = Info::parse_with_layout(&layout, &text).unwrap();
+
             assert!(with_layout.iter().eq(parsed.iter()), "{text:?}");
             assert_eq!(with_layout, parsed, "{text:?}");
             assert_eq!(with_layout.text("last"), Some("a:b"));

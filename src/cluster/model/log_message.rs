@@ -71,6 +71,7 @@ mod tests {
     #[test]
     fn names_are_unique_and_those_of_topology_changes() {
         let names: BTreeSet<&str> = LOG_MESSAGES.iter().map(|(name, _)| *name).collect();
+
         assert_eq!(names.len(), LOG_MESSAGES.len());
         assert!(TopologyChange::KINDS.iter().all(|kind| names.contains(kind)), "{names:?}");
     }

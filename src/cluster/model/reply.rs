@@ -143,14 +143,22 @@ mod tests {
         fn agrees_with_the_parser_of_the_redis_crate(reply in reply(), piece in 1..20_usize, end: prop::sample::Index) {
             let mut bytes = Vec::new();
             reply.write_resp(&mut bytes);
+
             for bytes in [&bytes[..], &bytes[..end.index(bytes.len())]] {
                 let mut decoder = ReplyDecoder::new(1 << 20);
-                let decoded = bytes.chunks(piece).find_map(|mut piece| decoder.decode(&mut piece).unwrap());
+                let mut decoded = None;
+                for mut piece in bytes.chunks(piece) {
+                    decoded = decoder.decode(&mut piece).unwrap();
+                    if decoded.is_some() {
+                        break;
+                    }
+                }
+
                 prop_assert_eq!(decoded, redis::parse_redis_value(bytes).ok().map(from_value));
             }
         }
 
-        /// The crate accepts more than servers send, such as a line feed within a line.
+        /// The `redis` crate accepts more than servers send, such as a line feed within a line.
         #[test]
         fn accepts_only_what_the_redis_crate_reads_alike(
             reply in reply(),
@@ -160,11 +168,15 @@ mod tests {
             let mut bytes = Vec::new();
             reply.write_resp(&mut bytes);
             let place = place.index(bytes.len());
+
             // Lines that are not UTF-8 differ on purpose: the decoder replaces such bytes, and the crate refuses them.
             for byte in bytes.iter_mut().filter(|byte| !byte.is_ascii()) {
                 *byte = b'x';
             }
+            prop_assert!(Reply::from_resp(&bytes).is_some(), "the undamaged reply is accepted");
+
             bytes[place] = byte;
+
             if let Some(decoded) = Reply::from_resp(&bytes) {
                 prop_assert_eq!(Some(decoded), redis::parse_redis_value(&bytes).ok().map(from_value));
             }
@@ -174,6 +186,7 @@ mod tests {
         fn parses_what_it_writes_and_refuses_a_part_of_it(reply in reply()) {
             let mut bytes = Vec::new();
             reply.write_resp(&mut bytes);
+
             prop_assert_eq!(Reply::from_resp(&bytes), Some(reply));
             for end in 0..bytes.len() {
                 prop_assert_eq!(Reply::from_resp(&bytes[..end]), None);

@@ -101,8 +101,10 @@ mod tests {
     #[test]
     fn compares_numbers_and_not_digits() {
         let version = |text: &str| text.parse::<ServerVersion>().unwrap();
+
         assert!(version("7.0.15") > version("7.0.9"));
         assert!(version("8.6") == version("8.6.0"));
+
         for text in ["", "8.", "8.6.3.1", "redis 8", "-1"] {
             assert_eq!(text.parse::<ServerVersion>(), Err(VersionError), "{text}");
         }

@@ -234,6 +234,7 @@ mod tests {
     fn names_are_unique_and_in_snake_case() {
         let mut names: Vec<_> = SERVICES.iter().map(|service| service.name).collect();
         assert!(names.iter().all(|name| name.bytes().all(|c| c.is_ascii_lowercase() || c == b'_')));
+
         names.sort_unstable();
         names.dedup();
         assert_eq!(names.len(), SERVICES.len());
@@ -262,13 +263,19 @@ mod tests {
     #[test]
     fn refuses_commands_by_their_first_words() {
         let facts = ServiceFacts::from_service(find("elasticache"));
-        assert!(facts.refuses("CONFIG SET maxmemory 1gb") && facts.refuses("config get save"));
-        assert!(facts.refuses("CLUSTER FAILOVER") && !facts.refuses("CLUSTER NODES"));
-        assert!(!facts.refuses("CLUSTER") && !facts.refuses(""));
+        assert!(facts.refuses("CONFIG SET maxmemory 1gb"));
+        assert!(facts.refuses("config get save"));
+        assert!(facts.refuses("CLUSTER FAILOVER"));
+        assert!(!facts.refuses("CLUSTER NODES"));
+        assert!(!facts.refuses("CLUSTER"));
+        assert!(!facts.refuses(""));
+
         let plain = ServiceFacts::default();
         assert!(!plain.refuses("CONFIG SET maxmemory 1gb"));
+
         let renamed = ServiceFacts { absent_commands: vec!["CONFIG"], ..plain };
-        assert!(renamed.refuses("CONFIG SET maxmemory 1gb") && !renamed.refuses("CLUSTER FAILOVER"));
+        assert!(renamed.refuses("CONFIG SET maxmemory 1gb"));
+        assert!(!renamed.refuses("CLUSTER FAILOVER"));
     }
 
     #[test]

@@ -185,6 +185,7 @@ mod tests {
         ] {
             assert_eq!(WallTime(microseconds).to_rfc3339(), expected);
         }
+
         assert!(WallTime(u64::MAX).to_rfc3339().ends_with(".551Z"));
     }
 
@@ -192,12 +193,14 @@ mod tests {
     fn converts_to_the_wall_clock_and_back() {
         let hour = 3_600_000_000;
         let time = MonotonicTime(1_795_369_889_448_000);
+
         for (ahead, expected) in [(0, "17:51:29"), (hour, "18:51:29"), (-hour, "16:51:29")] {
             let wall = WallClock::ahead_by(ahead);
             assert!(wall.to_wall_time(time).to_rfc3339().contains(expected), "{ahead}");
             assert_eq!(wall.to_monotonic(wall.to_wall_time(time)), time);
             assert_eq!(WallClock::from_reading(wall.to_wall_time(time), time), wall);
         }
+
         assert_eq!(WallClock::ahead_by(-1).to_wall_time(MonotonicTime(0)), WallTime(0));
     }
 
@@ -207,19 +210,26 @@ mod tests {
         let mut year = 1970;
         let mut month = 1;
         let mut day = 1;
+
         for days in 0..2 * 146_097 {
             assert_eq!(date_from_days(days), (year, month, day), "day {days}");
-            let leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-            let last = match month {
-                2 => 28 + u64::from(leap),
+
+            let is_leap_year = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+            let last_day = match month {
+                2 => 28 + u64::from(is_leap_year),
                 4 | 6 | 9 | 11 => 30,
                 _ => 31,
             };
-            (year, month, day) = match (month, day) {
-                (12, 31) => (year + 1, 1, 1),
-                (_, day) if day == last => (year, month + 1, 1),
-                _ => (year, month, day + 1),
-            };
+
+            day += 1;
+            if day > last_day {
+                day = 1;
+                month += 1;
+            }
+            if month > 12 {
+                month = 1;
+                year += 1;
+            }
         }
     }
 }

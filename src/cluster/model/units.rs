@@ -286,6 +286,7 @@ mod tests {
         ] {
             assert_eq!(parse_duration(text), Some(Duration::from_millis(millis)), "{text}");
         }
+
         for text in ["", "5", "s", "5x", "-5s", "5s5s", "30s1m", "1.5s", "5 s", "5sm", "99999999999s"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
@@ -304,6 +305,7 @@ mod tests {
         ] {
             assert_eq!(parse_bytes(text), Some(bytes), "{text}");
         }
+
         for text in ["", "MB", "-1", "1XB", "1.2.3MB", "10 MB x", "99999999999TB"] {
             assert_eq!(parse_bytes(text), None, "{text}");
         }

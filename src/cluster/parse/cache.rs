@@ -152,6 +152,7 @@ mod tests {
     fn nodes_share_layouts_until_these_are_unused() {
         let mut layouts = LayoutCache::default();
         let target = |port| Target::Tcp(crate::model::address::Address::new("h", port));
+
         let a = layouts.parse_info(&target(1), "x:1\r\ny:2\r\n");
         let b = layouts.parse_info(&target(2), "x:3\r\ny:4\r\n");
         assert!(Arc::ptr_eq(a.layout(), b.layout()));
@@ -171,10 +172,13 @@ mod tests {
     #[test]
     fn stores_equal_values_once() {
         let mut shared = Interner::default();
+
         let a = shared.intern("x");
         let b = shared.intern("x");
         let c = shared.intern("y");
-        assert!(Arc::ptr_eq(&a, &b) && *c == "y");
+        assert!(Arc::ptr_eq(&a, &b));
+        assert!(*c == "y");
+
         drop(c);
         shared.remove_unused();
         assert_eq!(shared.0.len(), 1);

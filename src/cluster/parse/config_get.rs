@@ -60,6 +60,7 @@ mod tests {
             [("a", ""), ("a", "::1"), ("a", "1\nb:2"), ("a", "1\r"), ("#a", "1"), ("b:a", "1"), ("", "1")]
         {
             let snapshot = parse(&[(name, value), ("save", "60 1")]);
+
             assert_eq!(
                 [name, "save", "b"].map(|name| snapshot.setting(name)),
                 [Some(value), Some("60 1"), None]
@@ -71,6 +72,7 @@ mod tests {
     fn finds_settings_that_have_replaced_the_parsed_ones() {
         let snapshot =
             NodeSnapshot { settings: parse(&[("timeout", "5")]).settings, ..parse(&[("timeout", "0")]) };
+
         assert_eq!(snapshot.setting("timeout"), Some("5"));
     }
 }

@@ -65,6 +65,7 @@ mod tests {
                      *4\r\n$2\r\nk1\r\n:200\r\n$2\r\nk2\r\n:100\r\n";
         let expected =
             [("k1", 0.5), ("k2", 0.25)].map(|(name, share)| (name.to_owned(), KeyLoad::CpuRatio(share)));
+
         for reply in [redis.to_owned(), format!("*1\r\n{redis}")] {
             let keys = parse(&reply).into_iter().map(|key| (key.name, key.load));
             assert_eq!(keys.collect::<Vec<_>>(), expected);
@@ -75,6 +76,7 @@ mod tests {
 
         let valkey = "*1\r\n*6\r\n$3\r\nkey\r\n$2\r\nk1\r\n$2\r\ndb\r\n:0\r\n$3\r\nqps\r\n:120\r\n";
         assert_eq!(parse(valkey), [HotKey { name: "k1".to_owned(), load: KeyLoad::PerSecond(120.0) }]);
+
         assert_eq!([parse("*-1\r\n"), parse("*0\r\n")], [vec![], vec![]]);
     }
 
@@ -82,7 +84,10 @@ mod tests {
     fn names_are_short_and_have_no_control_characters() {
         let name = format!("\u{1b}[2J{}", "x".repeat(500));
         let reply = format!("*1\r\n*4\r\n$3\r\nkey\r\n${}\r\n{name}\r\n$3\r\nqps\r\n:1\r\n", name.len());
+
         let [key] = &parse(&reply)[..] else { panic!("one key") };
-        assert!(key.name.chars().count() == 100 && !key.name.contains('\u{1b}'), "{}", key.name);
+
+        assert_eq!(key.name.chars().count(), 100, "{}", key.name);
+        assert!(!key.name.contains('\u{1b}'), "{}", key.name);
     }
 }

@@ -107,19 +107,24 @@ mod tests {
             client_name: "job".to_owned(),
             client_address: "10.0.0.9:50123".to_owned(),
         };
+
         assert_eq!(parse(vec![entry("Keys secret:*", "job"), Reply::Nil]), [expected]);
     }
 
     #[test]
     fn keeps_no_argument_and_no_name_of_a_renamed_command() {
         let entries = parse(vec![entry("CONFIG GET secret", ""), entry("secret-config GET a", "")]);
+
         assert_eq!(Vec::from_iter(entries.iter().map(|it| it.name.as_deref())), [Some("config|get"), None]);
         assert!(!format!("{entries:?}").contains("secret"));
     }
 
     #[test]
     fn shortens_names_and_replaces_control_characters() {
-        let name = &parse(vec![entry("KEYS *", &format!("\u{1b}{}", "x".repeat(1000)))])[0].client_name;
+        let long_name = format!("\u{1b}{}", "x".repeat(1000));
+
+        let name = &parse(vec![entry("KEYS *", &long_name)])[0].client_name;
+
         assert_eq!(*name, format!("\u{fffd}{}", "x".repeat(63)));
     }
 }

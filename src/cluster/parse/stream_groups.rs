@@ -72,6 +72,7 @@ mod tests {
             let reply = Reply::Array(vec![Reply::Array(vec![text(id), text("consumer")])]);
             parse_pending_age(&reply, WallTime::from_seconds(1.8e9))
         };
+
         assert_eq!(age("1799999987500-3"), Some(12.5));
         assert_eq!(age("1800000002000-0"), Some(0.0));
         for id in ["1-1", "1799999987-0", "1800000061000-0", "1541815603606036480-0", "x"] {
@@ -87,8 +88,11 @@ mod tests {
         let StreamGroups::Listed { count, exported } = parse_stream_groups(&Reply::Array(groups)) else {
             panic!("not listed");
         };
-        assert_eq!((count, exported.len()), (MAX_GROUPS + 3, MAX_GROUPS));
-        assert_eq!((&*exported[0].name, exported[0].lag), ("0", None));
+
+        assert_eq!(count, MAX_GROUPS + 3);
+        assert_eq!(exported.len(), MAX_GROUPS);
+        assert_eq!(&*exported[0].name, "0");
+        assert_eq!(exported[0].lag, None);
 
         let too_many = Reply::Array(vec![group(b"a"); MAX_LISTED_GROUPS + 1]);
         assert_eq!(parse_stream_groups(&too_many), StreamGroups::TooMany);

@@ -90,9 +90,10 @@ mod tests {
 
     #[test]
     fn takes_other_words_and_addresses_for_hosts() {
-        for seed in
-            ["cache", "redis", "localhost", "orders", "status:6379", "status.redis.svc", "redis://status"]
-        {
+        let seeds =
+            ["cache", "redis", "localhost", "orders", "status:6379", "status.redis.svc", "redis://status"];
+
+        for seed in seeds {
             assert_eq!(explain_mistaken_command(seed), None, "{seed}");
         }
     }

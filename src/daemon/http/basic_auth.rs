@@ -150,6 +150,7 @@ mod tests {
         let path = directory.join("web.yml");
         let hash = |password| bcrypt::hash(password, 4).unwrap();
         let text = format!("basic_auth_users: {{alice: {}, bob: {}}}", hash("wonder"), hash("builder"));
+
         std::fs::write(&path, text).unwrap();
         rce_polling::config::web_config::read(&path).outcome.unwrap().users
     }
@@ -158,7 +159,8 @@ mod tests {
         checker.check(users, name, password.into(), CLIENT).await
     }
 
-    async fn is_pending<F: Future>(check: &mut Pin<Box<F>>) -> bool {
+    /// Polls `check` once, and returns whether it is still pending.
+    async fn poll_once<F: Future>(check: &mut Pin<Box<F>>) -> bool {
         poll_fn(|cx| Poll::Ready(check.as_mut().poll(cx).is_pending())).await
     }
 
@@ -167,6 +169,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let users = users(directory.path());
         let checker = PasswordChecker::new();
+
         for _ in 0..2 {
             for (name, password, expected) in [
                 ("alice", "wonder", PasswordResult::Correct),
@@ -188,14 +191,17 @@ mod tests {
         let first = users(directory.path());
         let checker = PasswordChecker::new();
         assert_eq!(check(&checker, &first, "alice", "wonder").await, PasswordResult::Correct);
+
         let permit = Arc::clone(&checker.bcrypt).acquire_owned().await.unwrap();
         assert_eq!(check(&checker, &first, "alice", "wonder").await, PasswordResult::Correct);
 
         // An unknown user waits like a known one, and so does the correct password where the hash has changed.
         let changed = users(directory.path());
         for (users, name) in [(&first, "carol"), (&first, "bob"), (&changed, "alice")] {
-            assert!(is_pending(&mut Box::pin(check(&checker, users, name, "wonder"))).await, "{name}");
+            let is_pending = poll_once(&mut Box::pin(check(&checker, users, name, "wonder"))).await;
+            assert!(is_pending, "{name}");
         }
+
         drop(permit);
         assert_eq!(check(&checker, &changed, "alice", "wonder").await, PasswordResult::Correct);
     }
@@ -206,19 +212,27 @@ mod tests {
         let users = users(directory.path());
         let checker = PasswordChecker::new();
         let permit = Arc::clone(&checker.bcrypt).acquire_owned().await.unwrap();
+
         let mut waiting = Vec::new();
         for _ in 0..MAX_WAITING {
-            waiting.push(Box::pin(checker.check(&users, "alice", "wonder".into(), CLIENT)));
-            assert!(is_pending(waiting.last_mut().unwrap()).await);
+            let mut login = Box::pin(checker.check(&users, "alice", "wonder".into(), CLIENT));
+            let is_pending = poll_once(&mut login).await;
+            assert!(is_pending);
+            waiting.push(login);
         }
+
         assert_eq!(check(&checker, &users, "alice", "wonder").await, PasswordResult::TooManyWaiting);
+
         let mut other = Box::pin(checker.check(&users, "bob", "builder".into(), OTHER_CLIENT));
-        assert!(is_pending(&mut other).await);
+        let is_pending = poll_once(&mut other).await;
+        assert!(is_pending);
+
         // Clients that disconnect are no longer counted.
         drop(waiting);
         drop(permit);
         assert_eq!(other.await, PasswordResult::Correct);
         assert_eq!(check(&checker, &users, "alice", "wonder").await, PasswordResult::Correct);
+
         let _permit = checker.start_waiting(OTHER_CLIENT);
         assert_eq!(checker.waiting.lock().unwrap().keys().collect::<Vec<_>>(), [&OTHER_CLIENT]);
     }
@@ -229,8 +243,10 @@ mod tests {
             let headers = HeaderMap::from_iter([(header::AUTHORIZATION, text.parse().unwrap())]);
             credentials(&headers).map(|(name, password)| (name, password.expose_secret().to_owned()))
         };
+
         assert_eq!(read("Basic YTpiOmM="), Some(("a".to_owned(), "b:c".to_owned())));
         assert_eq!(read("bASIC YTo="), Some(("a".to_owned(), String::new())));
+
         for text in ["", "Basic", "Basic ", "Basic !", "Basic YQ==", "Basic /zo=", "Bearer YTpi"] {
             assert_eq!(read(text), None, "{text}");
         }

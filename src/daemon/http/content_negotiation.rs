@@ -107,6 +107,7 @@ mod tests {
     #[test]
     fn metrics_format_follows_the_weights() {
         use ExpositionFormat::{OpenMetrics, PrometheusText};
+
         for (accept, expected) in [
             ("", PrometheusText),
             ("*/*", PrometheusText),

@@ -177,7 +177,7 @@ mod tests {
 
     use super::*;
 
-    /// The decoder also verifies the checksum and the length.
+    /// Finishes the writer and returns its text. The decoder also verifies the checksum and the length.
     fn decompress(writer: GzipWriter) -> String {
         let mut text = String::new();
         GzDecoder::new(&*writer.finish().unwrap()).read_to_string(&mut text).unwrap();
@@ -187,8 +187,13 @@ mod tests {
     #[test]
     fn decompresses_to_what_was_written_in_pieces() {
         let mut writer = GzipWriter::default();
-        (0..50_000).try_for_each(|number| writeln!(writer, "{number}")).unwrap();
-        assert!(decompress(writer).lines().map(|line| line.parse::<usize>().unwrap()).eq(0..50_000));
+        for number in 0..50_000 {
+            writeln!(writer, "{number}").unwrap();
+        }
+
+        let text = decompress(writer);
+
+        assert!(text.lines().map(|line| line.parse::<usize>().unwrap()).eq(0..50_000));
     }
 
     /// Texts that are empty, short, or longer than the window of the compressor. All have much in common.
@@ -207,21 +212,27 @@ mod tests {
             second in vec((text(), any::<prop::sample::Index>()), 0..6),
             capacity in 0..3000_usize,
         ) {
-            let mut writer = GzipWriter::with_capacity(capacity); let mut expected = String::new(); let mut parts = Vec::new();
+            let mut writer = GzipWriter::with_capacity(capacity);
+            let mut expected = String::new();
+            let mut parts = Vec::new();
             for (before, kept) in &first {
                 writer.write_str(before).unwrap();
-                parts.push((kept, writer.write_part(|writer| writer.write_str(kept)).unwrap()));
+                let part = writer.write_part(|writer| writer.write_str(kept)).unwrap();
+                parts.push((kept, part));
                 expected.extend([before.as_str(), kept]);
             }
+
             prop_assert!(decompress(writer) == expected);
 
-            let mut writer = GzipWriter::with_capacity(capacity); let mut expected = String::new();
+            let mut writer = GzipWriter::with_capacity(capacity);
+            let mut expected = String::new();
             for (after, choice) in &second {
                 let (kept, part) = choice.get(&parts);
                 writer.repeat_part(part).unwrap();
                 writer.write_str(after).unwrap();
                 expected.extend([kept.as_str(), after]);
             }
+
             prop_assert!(decompress(writer) == expected);
         }
     }

@@ -45,22 +45,28 @@ mod tests {
         let start = Instant::now();
         let at = |millis| start + Duration::from_millis(millis);
         let mut bucket = TokenBucket::new(Rate { interval: Duration::from_millis(1500), burst: 2 }, start);
+
         assert_eq!(bucket.take(at(0)), Ok(()));
         assert_eq!(bucket.take(at(0)), Ok(()));
         assert_eq!(bucket.take(at(1)), Err(2));
         assert_eq!(bucket.take(at(1499)), Err(1));
         assert_eq!(bucket.take(at(1500)), Ok(()));
+
         // The time since the last token counts for the next one.
         assert_eq!(bucket.take(at(2999)), Err(1));
         assert_eq!(bucket.take(at(3000)), Ok(()));
+
         // Never more than the burst, however long there was no request.
-        assert_eq!([0; 3].map(|_| bucket.take(at(3_600_000))), [Ok(()), Ok(()), Err(2)]);
+        assert_eq!(bucket.take(at(3_600_000)), Ok(()));
+        assert_eq!(bucket.take(at(3_600_000)), Ok(()));
+        assert_eq!(bucket.take(at(3_600_000)), Err(2));
     }
 
     #[test]
     fn burst_of_zero_allows_no_request() {
         let start = Instant::now();
         let mut bucket = TokenBucket::new(Rate { interval: Duration::from_secs(1), burst: 0 }, start);
+
         assert_eq!(bucket.take(start + Duration::from_secs(3600)), Err(1));
     }
 }

@@ -82,6 +82,8 @@ mod tests {
     async fn body_is_made_again_only_for_a_new_poll_or_when_it_is_old() {
         let shared = SharedBody::default();
         let at = |seconds| MonotonicTime::default().plus(Duration::from_secs(seconds));
+
+        // The second of the poll, the second of the request, and the second at which the body was made.
         for (poll, now, wanted) in [(0, 1, "1"), (0, 4, "1"), (5, 6, "6"), (5, 16, "6"), (5, 17, "17")] {
             let clocks = Now { monotonic: at(now), wall_clock: WallClock::default() };
             let request = Wanted {
@@ -90,7 +92,10 @@ mod tests {
                 now: clocks,
                 gzip: false,
             };
-            assert_eq!(shared.get(request, move || now.to_string()).await.unwrap().bytes, wanted);
+
+            let body = shared.get(request, move || now.to_string()).await.unwrap();
+
+            assert_eq!(body.bytes, wanted);
         }
     }
 }

@@ -66,6 +66,7 @@ mod tests {
         let at = MonotonicTime::default();
         let result = analyze(&settings, &[], &mut History::default(), at, Duration::from_millis(millis));
         let scrape = Scrape::new(&[Arc::new(result)], at.into(), SeriesSet::All);
+
         metrics.write(&scrape, ExpositionFormat::OpenMetrics, &mut GzipWriter::default()).unwrap();
         metrics.0.iter().flatten().filter(|last| last.text.is_none()).count()
     }
@@ -73,6 +74,12 @@ mod tests {
     #[test]
     fn keeps_all_metrics_except_those_that_have_just_changed() {
         let mut metrics = UnchangedMetrics::default();
-        assert_eq!([3, 3, 4, 5, 5].map(|millis| count_changed(&mut metrics, millis)), [0, 0, 1, 1, 0]);
+
+        let mut changed = Vec::new();
+        for millis in [3, 3, 4, 5, 5] {
+            changed.push(count_changed(&mut metrics, millis));
+        }
+
+        assert_eq!(changed, [0, 0, 1, 1, 0]);
     }
 }

@@ -50,6 +50,7 @@ mod tests {
         for plain in ["timeout", "[::1]:6379", "10.0.0.1:6379", r"a\b", "größe", "a,b;c|d'e"] {
             assert_eq!(written(plain), format!("k={plain}"));
         }
+
         assert_eq!(written(-5), "k=-5");
         assert_eq!(written(u64::MAX), "k=18446744073709551615");
         assert_eq!(written(0.5), "k=0.5");
@@ -73,7 +74,9 @@ mod tests {
     #[test]
     fn quoted_text_can_be_parsed_as_json() {
         let all: String = (0..0x3000).filter_map(char::from_u32).chain(['\u{1f600}', '\u{10ffff}']).collect();
+
         let line = written(&*all);
+
         assert_eq!(serde_json::from_str::<String>(line.strip_prefix("k=").unwrap()).unwrap(), all);
         assert_eq!(line.lines().count(), 1);
     }

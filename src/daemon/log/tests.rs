@@ -21,7 +21,9 @@ fn log_output(format: LogFormat, level: Level, log_messages: impl FnOnce()) -> S
     let out = LogBuffer::default();
     let writer = out.clone();
     let log = Log { level, format };
+
     tracing::subscriber::with_default(subscriber(&log, move || writer.clone()).0, log_messages);
+
     let text = String::from_utf8(std::mem::take(&mut *out.0.lock().unwrap())).unwrap();
     text.lines().map(without_timestamp).collect()
 }
@@ -30,8 +32,10 @@ fn without_timestamp(line: &str) -> String {
     let start = line.find("20").unwrap();
     let (before, rest) = line.split_at(start);
     let (timestamp, after) = rest.split_at("2026-11-22T17:51:29.448Z".len());
+
     let pattern: String = timestamp.chars().map(|c| if c.is_ascii_digit() { '0' } else { c }).collect();
     assert_eq!(pattern, "0000-00-00T00:00:00.000Z", "{line}");
+
     format!("{before}{after}\n")
 }
 
@@ -69,6 +73,7 @@ fn writes_levels_in_lower_case_and_drops_messages_below_the_level() {
         tracing::debug!("a");
         tracing::trace!("a");
     };
+
     let lines = log_output(LogFormat::Logfmt, Level::TRACE, all);
     assert_eq!(
         lines,
@@ -76,6 +81,7 @@ fn writes_levels_in_lower_case_and_drops_messages_below_the_level() {
             .map(|level| format!("ts= level={level} msg=a\n"))
             .concat()
     );
+
     assert_eq!(log_output(LogFormat::Logfmt, Level::WARN, all).lines().count(), 2);
 }
 
@@ -88,6 +94,7 @@ fn writes_only_warnings_of_other_crates_and_with_their_module() {
         tracing::warn!(target: "redis_cluster_exporter_of_others", "hello");
         tracing::warn!(target: "redis_cluster_exporter::poll::change_log", "hello");
     };
+
     assert_eq!(
         log_output(LogFormat::Logfmt, Level::TRACE, messages),
         "ts= level=warn msg=hello target=rustls::conn\n\
@@ -103,6 +110,7 @@ fn writes_formatted_message_and_empty_msg_without_one() {
         log_output(LogFormat::Logfmt, Level::INFO, || tracing::error!("cannot listen on {name}: {}", 5)),
         "ts= level=error msg=\"cannot listen on orders: 5\"\n"
     );
+
     assert_eq!(
         log_output(LogFormat::Json, Level::INFO, || tracing::info!(slots = ?[1, 2])),
         "{\"ts\":\"\",\"level\":\"info\",\"msg\":\"\",\"slots\":\"[1, 2]\"}\n"

@@ -46,10 +46,13 @@ mod tests {
         let long = ["ü".repeat(64), "a".repeat(128), "A".repeat(128), "A".repeat(127) + "B"];
         let short = [".", "..", "_", "-rf", "a", "A", "a b", "a_b", "a\\b", "ä", "ö", &to_file_stem("A")];
         let names = Vec::from_iter(long.iter().map(String::as_str).chain(short));
+
         let stems = BTreeSet::from_iter(names.iter().map(|name| to_file_stem(name)));
+
         assert_eq!(stems.len(), names.len());
         for stem in stems {
-            assert!(stem.len() <= 128 && !stem.starts_with(['.', '-']), "{stem}");
+            assert!(stem.len() <= 128, "{stem}");
+            assert!(!stem.starts_with(['.', '-']), "{stem}");
             assert!(stem.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '_' | '+')), "{stem}");
         }
     }

@@ -176,18 +176,24 @@ mod tests {
         outcome: impl Fn(u64) -> SaveOutcome,
         change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>),
     ) -> Vec<u64> {
-        let (mut schedule, mut history, mut alerts) = <(SaveSchedule, HistorySummary, Vec<Alert>)>::default();
+        let mut schedule = SaveSchedule::default();
+        let mut history = HistorySummary::default();
+        let mut alerts = Vec::new();
         set_keys(&mut history, 0, 1000);
+
         let mut seconds = Vec::new();
         for second in 0..400 {
             change(second, &mut history, &mut alerts);
             let now = MonotonicTime::from_seconds(second as f64);
             let facts = Facts::new(&history, &alerts, &[]);
+
             let action = schedule.decide(now, Duration::from_secs(1), &facts, outcome(second));
             if action == SaveAction::Save {
                 schedule.record_save(now, facts);
             }
-            seconds.extend((action == wanted).then_some(second));
+            if action == wanted {
+                seconds.push(second);
+            }
         }
         seconds
     }
@@ -229,6 +235,7 @@ mod tests {
                 history.times.nodes.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
             },
         ];
+
         for (index, change) in changes.into_iter().enumerate() {
             assert_eq!(saves_with_change_at(60, change), [0, 60, 240], "change {index}");
             assert_eq!(saves_with_change_at(1, change), [0, 5, 185, 365], "change {index}");
@@ -243,9 +250,11 @@ mod tests {
             |history, _| set_keys(history, 1, 99),
             |_, alerts| alerts.push(alert(false, "")),
         ];
+
         for (index, change) in changes.into_iter().enumerate() {
             assert_eq!(saves_with_change_at(60, change), [0, 180, 360], "change {index}");
         }
+
         assert_eq!(
             saves(|second, _, alerts| *alerts = vec![alert(true, &second.to_string())]),
             [0, 180, 360]
@@ -257,10 +266,13 @@ mod tests {
         let facts = Facts { has_failures: true, ..Facts::new(&HistorySummary::default(), &[], &[]) };
         let mut schedule = SaveSchedule::default();
         schedule.record_save(MonotonicTime::default(), facts.clone());
-        let actions = [14.0, 15.0]
-            .map(MonotonicTime::from_seconds)
-            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, SaveOutcome::Saved));
-        assert_eq!(actions, [SaveAction::Wait, SaveAction::Save]);
+
+        let mut decide_at = |second| {
+            let now = MonotonicTime::from_seconds(second);
+            schedule.decide(now, Duration::from_secs(1), &facts, SaveOutcome::Saved)
+        };
+        assert_eq!(decide_at(14.0), SaveAction::Wait);
+        assert_eq!(decide_at(15.0), SaveAction::Save);
     }
 
     #[test]
@@ -277,6 +289,7 @@ mod tests {
                 }
                 history.event_log = Arc::default();
             });
+
             assert_eq!(seconds[..3], expected, "{nodes} nodes");
         }
     }
@@ -292,6 +305,7 @@ mod tests {
         let outcome = |second| if second < 100 { SaveOutcome::Running } else { SaveOutcome::Saved };
         let change =
             |second, history: &mut _, _: &mut _| set_keys(history, 0, if second < 9 { 1000 } else { 0 });
+
         assert_eq!(run(SaveAction::ReportHang, outcome, change), [30, 60, 90]);
         assert_eq!(run(SaveAction::Save, outcome, change), [0, 100, 280]);
     }

@@ -296,6 +296,7 @@ mod tests {
     fn table_and_page_have_the_same_procedures() {
         let sections = PROCEDURES_PAGE.split("\n## ").skip(1).filter(|section| section.contains("\n1. "));
         let headings = Vec::from_iter(sections.filter_map(|section| section.lines().next()).map(to_anchor));
+
         assert_eq!(headings, Vec::from_iter(PROCEDURES.iter().map(|procedure| procedure.name)));
     }
 
@@ -304,9 +305,11 @@ mod tests {
         let pages = CHECKS.iter().map(|check| check.step_templates()).chain([PROCEDURES_PAGE]);
         let steps = pages.flat_map(|page| templates::parse_steps(page.lines()));
         let calls = Vec::from_iter(steps.filter_map(|step| step.call));
+
         assert!(calls.len() > 50);
         for call in calls {
-            assert!(Procedure::find(call.name).is_some() && !call.arguments.is_empty(), "{call:?}");
+            assert!(Procedure::find(call.name).is_some(), "{call:?}");
+            assert!(!call.arguments.is_empty(), "{call:?}");
         }
     }
 }

@@ -198,7 +198,9 @@ mod tests {
     fn steps_before_the_situations_end_every_list() {
         let templates =
             "**At the end**:\n1. Undo.\n\n### a\n1. Wait.\n\n**Last resort:** If not.\n\n1. Give up.\n";
+
         let section = find_section(templates, "a");
+
         let steps = section.steps.iter().chain(&section.last_resort.as_ref().unwrap().1);
         assert_eq!(Vec::from_iter(steps.map(|step| step.text)), ["Wait.", "Undo.", "Give up.", "Undo."]);
         assert_eq!(find_steps(templates, "unknown"), []);
@@ -207,17 +209,24 @@ mod tests {
     #[test]
     fn last_resort_is_no_part_of_the_steps() {
         let section = find_section("1. Wait.\n\n**Last resort:** If it is\ngone.\n\n1. Give up.\n", "");
+
         let (condition, steps) = section.last_resort.unwrap();
-        assert_eq!((section.steps.len(), &*condition, steps[0].text), (1, "If it is gone.", "Give up."));
+        assert_eq!(section.steps.len(), 1);
+        assert_eq!(&*condition, "If it is gone.");
+        assert_eq!(steps[0].text, "Give up.");
     }
 
     #[test]
     fn call_has_the_placeholders_and_the_code_of_its_first_sentence() {
         let step =
             StepTemplate::parse("[Set](procedures.md#a-b) `save` to OLD_VALUE on NODE. Why, ANY. REASON");
+
         let call = step.call.unwrap();
-        assert_eq!((call.name, call.arguments), ("a-b", vec!["`save`", "OLD_VALUE", "NODE"]));
-        assert_eq!((step.text, step.takes_reason), ("Why, ANY.", true));
+        assert_eq!(call.name, "a-b");
+        assert_eq!(call.arguments, vec!["`save`", "OLD_VALUE", "NODE"]);
+        assert_eq!(step.text, "Why, ANY.");
+        assert!(step.takes_reason);
+
         assert_eq!(StepTemplate::parse("[quorum_lost](quorum_lost.md) has the steps.").call, None);
     }
 
@@ -230,8 +239,12 @@ mod tests {
         let step = StepTemplate::parse(
             "Open it. *(on its host)* *[reconnects nodes]* *[can delete a copy on LOSER]*",
         );
-        assert_eq!((step.text, step.host), ("Open it.", Some("on its host")));
-        assert_eq!((step.endangers, step.reconnects_nodes), (Endangered::Nodes("LOSER"), true));
+
+        assert_eq!(step.text, "Open it.");
+        assert_eq!(step.host, Some("on its host"));
+        assert_eq!(step.endangers, Endangered::Nodes("LOSER"));
+        assert!(step.reconnects_nodes);
+
         assert_eq!(
             StepTemplate::parse("Go. *[can delete a copy in the shard of A]*").endangers,
             Endangered::ShardsOf("A")
@@ -243,6 +256,7 @@ mod tests {
     fn all_marks_in_the_runbooks_are_known() {
         let runbooks = crate::checks::CHECKS.iter().map(|check| check.runbook);
         let lines = runbooks.chain([crate::advice::PROCEDURES_PAGE]).flat_map(str::lines);
+
         for line in lines.filter(|line| !line.starts_with("   $ ")) {
             assert!(!StepTemplate::parse(line).text.contains("*["), "{line}");
         }
@@ -253,8 +267,10 @@ mod tests {
         assert_eq!(texts(TEMPLATES, "a"), ["Start it.", "Wait."]);
         assert_eq!(find_steps(TEMPLATES, "a")[0].commands, ["x  # Caution: y"]);
         assert_eq!(find_steps(TEMPLATES, "a")[0].host, Some("on its host"));
+
         assert_eq!(texts(TEMPLATES, "b"), ["Stop it."]);
-        assert!(texts(TEMPLATES, "c").is_empty() && texts(TEMPLATES, "").is_empty());
+        assert!(texts(TEMPLATES, "c").is_empty());
+        assert!(texts(TEMPLATES, "").is_empty());
         assert_eq!(texts("1. Read.\n\n**Else.** Write.\n", ""), ["Read."]);
     }
 }

@@ -72,31 +72,24 @@ mod tests {
 
     #[test]
     fn parts_shrink_with_the_room_and_leave_a_reserve() {
+        let unlimited =
+            MemoryUse { used: 1, limit: None, eviction: NoKeys, keys: (0, 0), allowed_ratio: None };
         let count = |used: u64, growth| {
-            count_fitting(
-                MemoryUse {
-                    used,
-                    limit: Some(16_000_000),
-                    eviction: NoKeys,
-                    keys: (0, 0),
-                    allowed_ratio: None,
-                },
-                &[1000; 50],
-                growth,
-            )
+            let memory = MemoryUse {
+                used,
+                limit: Some(16_000_000),
+                eviction: NoKeys,
+                keys: (0, 0),
+                allowed_ratio: None,
+            };
+            count_fitting(memory, &[1000; 50], growth)
         };
+
         assert_eq!(
             [0, 14_000_000, 14_940_000, 14_950_000].map(|used| count(used, MIN_GROWTH)),
             [50, 9, 1, 0]
         );
         assert_eq!(count(14_940_000, 20), 0);
-        assert_eq!(
-            count_fitting(
-                MemoryUse { used: 1, limit: None, eviction: NoKeys, keys: (0, 0), allowed_ratio: None },
-                &[1 << 30; 2],
-                3
-            ),
-            2
-        );
+        assert_eq!(count_fitting(unlimited, &[1 << 30; 2], 3), 2);
     }
 }

@@ -123,6 +123,7 @@ mod tests {
 
     #[test]
     fn change_counts_only_if_the_operation_relies_on_it() {
+        // The text of INFO before and after, the number of flushes after (1 before), and who notices the change.
         for (old, new, flushes, noticed) in [
             ("run_id:a", "run_id:b", 1, &[Process, Keys, Role, RoleAndKeys][..]),
             ("role:master", "role:slave", 1, &[Role, RoleAndKeys]),
@@ -134,6 +135,7 @@ mod tests {
         ] {
             let before = read(PRIMARY, Some(1));
             let after = read(&PRIMARY.replace(old, new), Some(flushes));
+
             for reliance in [Process, Keys, Role, RoleAndKeys] {
                 let change = after.find_change_since(&before, reliance);
                 assert_eq!(change.is_some(), noticed.contains(&reliance), "{new} {reliance:?}: {change:?}");
@@ -143,10 +145,9 @@ mod tests {
 
     #[test]
     fn most_keys_must_stay_if_flushes_are_not_counted() {
+        let before = read(PRIMARY, None);
         let after = read(&PRIMARY.replace("keys=1000", "keys=10"), None);
-        assert_eq!(
-            after.find_change_since(&read(PRIMARY, None), Keys).unwrap(),
-            "had 1,000 keys, and has 10"
-        );
+
+        assert_eq!(after.find_change_since(&before, Keys).unwrap(), "had 1,000 keys, and has 10");
     }
 }

@@ -117,6 +117,7 @@ mod tests {
         let mut registry = Registry::default();
         family.get_or_create(&labels).set(1);
         registry.register("name", "help", family);
+
         [ExpositionFormat::OpenMetrics, ExpositionFormat::PrometheusText]
             .map(|format| format.encode_to_string(&registry))
     }
@@ -125,10 +126,11 @@ mod tests {
     fn common_labels_are_written_as_the_library_writes_them() {
         for text in ["", "shop", "a\\b\"c\nd\\n", "\"},x=\"ü"] {
             let common = CommonLabels::from_cluster(text).with_node(text);
-            assert_eq!(
-                encode(common),
-                encode([("redis_cluster", text), ("redis_node", text), ("type", "x")])
-            );
+
+            let written = encode(common);
+
+            assert_eq!(written, encode([("redis_cluster", text), ("redis_node", text), ("type", "x")]));
+            assert!(written.iter().all(|page| page.contains("redis_cluster=")), "{written:?}");
         }
     }
 

@@ -13,6 +13,7 @@ fn node(dir: &Path, meta: &str, files: &[(&str, &str)]) -> Replies {
     for (name, text) in files {
         fs::write(dir.join("m1").join(name), text).unwrap();
     }
+
     let mut nodes = read(dir).unwrap();
     assert_eq!(nodes.len(), 1);
     assert_eq!(nodes[0].0, "m1");
@@ -39,13 +40,16 @@ fn prefers_raw_replies_to_text_files() {
         ("CLUSTER_COUNTKEYSINSLOT_all_nonzero.txt", "0:3"),
         ("ROLE.resp", "garbage in a file that is not needed"),
     ];
+
     let replies = node(dir.path(), meta, &files);
+
     let reply = |probe| replies.reply_to(probe).map(|reply| (*reply.reply).clone());
     assert_eq!(replies.target, Target::Tcp(Address::new("::1", 7000)));
     assert_eq!(replies.queried_at, MonotonicTime(5_000_000));
     assert_eq!(replies.response_time, Some(Duration::from_micros(70)));
     assert_eq!(replies.duration, Duration::from_micros(2300));
     assert_eq!(replies.error, None);
+
     assert_eq!(reply(CommandId::Ping), Some(Reply::Status("PONG".into())));
     assert_eq!(reply(CommandId::Info), Some(Reply::Bulk(b"# Server\r\nloading:0\r\n".to_vec())));
     assert_eq!(replies.reply_to(CommandId::Info).unwrap().sent_at, MonotonicTime(5_002_000));
@@ -55,6 +59,7 @@ fn prefers_raw_replies_to_text_files() {
     let setting = |text: &str| Reply::Bulk(text.into());
     assert_eq!(reply(CommandId::ConfigGet), Some(Reply::Array(vec![setting("maxmemory"), setting("7")])));
     assert_eq!(reply(CommandId::LastSave), Some(Reply::Int(1795361612)));
+
     assert_eq!(reply(CommandId::Time), None);
     assert_eq!(reply(CommandId::LatencyLatest), None);
     assert_eq!(replies.slot_key_counts, [(300, Reply::Int(40))]);
@@ -76,6 +81,7 @@ fn folder_with_only_meta_file_is_a_failed_query() {
     ] {
         let dir = tempfile::tempdir().unwrap();
         let replies = node(dir.path(), meta, &[]);
+
         assert_eq!(replies.error.unwrap().kind(), kind, "{meta}");
         assert!(replies.command_replies.is_empty());
     }
@@ -119,6 +125,7 @@ const RECORDED_ERRORS: [(&str, &str, &str); 30] = [
 fn read_cause(client_error: &serde_json::Value) -> serde_json::Value {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("_meta.json"), json!({ "client_error": client_error }).to_string()).unwrap();
+
     let ClassifiedReplies { replies, error_cause } = read_node(dir.path()).unwrap();
     json!(parse_replies_with_cause(&replies, error_cause, &mut ParseCache::default(), None).error_cause)
 }
@@ -130,6 +137,7 @@ fn cause_is_read_from_its_name_and_in_old_captures_from_the_text() {
         assert_eq!(read_cause(&json!({ "kind": kind, "text": text, "cause": "of_a_later_version" })), cause);
         assert_eq!(read_cause(&json!({ "kind": kind, "text": "reworded", "cause": cause })), cause);
     }
+
     assert_eq!(read_cause(&json!({ "kind": "timeout", "where": "connect" })), "connect_timeout");
     for cause in ["connect_timeout", "handshake_timeout"] {
         assert_eq!(read_cause(&json!({ "kind": "timeout", "cause": cause })), cause);
@@ -164,6 +172,7 @@ fn reads_what_it_has_written() {
         certificate_expiry: CertificateExpiry::default(),
         exporter_commands: 0,
     };
+
     let texts = ["x".to_owned(), String::new()];
     let errors = texts.into_iter().flat_map(|text| {
         let timeout = |during| QueryError::Timeout { during, after_ms: 2000 };
@@ -186,10 +195,12 @@ fn reads_what_it_has_written() {
     let failed =
         |error| Replies::from_error(Target::Unix("/run/r.sock".into()), queried_at, Duration::ZERO, error);
     let all: Vec<Replies> = std::iter::once(complete).chain(errors.map(failed)).collect();
+
     let dir = tempfile::tempdir().unwrap();
     for (number, replies) in all.iter().enumerate() {
         write_node(&dir.path().join(format!("n{number:03}")), replies).unwrap();
     }
+
     let read: Vec<_> = read(dir.path()).unwrap().into_iter().map(|(_, replies)| replies).collect();
     assert_eq!(format!("{read:#?}"), format!("{all:#?}"));
 }
@@ -199,11 +210,13 @@ fn error_names_the_invalid_file() {
     let dir = tempfile::tempdir().unwrap();
     assert!(read(dir.path()).unwrap_err().reason.starts_with("no nodes found"));
     assert!(read(&dir.path().join("absent")).unwrap_err().to_string().contains("absent: No such file"));
+
     fs::create_dir(dir.path().join("m1")).unwrap();
     fs::write(dir.path().join("m1/_meta.json"), "{}").unwrap();
     fs::write(dir.path().join("m1/INFO.resp"), "$9\r\nshort").unwrap();
     let error = read(dir.path()).unwrap_err().to_string();
     assert!(error.ends_with(&format!("m1/INFO.resp: incomplete capture: {NO_RESP}")), "{error}");
+
     fs::write(dir.path().join("m1/_meta.json"), "{").unwrap();
     let error = read(dir.path()).unwrap_err().to_string();
     assert!(
@@ -226,8 +239,10 @@ fn anonymised<const N: usize>(replies: [(CommandId, Reply); N]) -> Vec<CommandRe
             reply: Arc::new(reply),
         })
         .to_vec();
+
     let mut all = [node];
     Anonymiser::from_replies(&all).anonymise(&mut all);
+
     let [node] = all;
     node.command_replies
 }
@@ -243,9 +258,11 @@ fn anonymised_replies_have_no_names_of_keys() {
 fn anonymises_listeners_and_text_that_is_not_utf8() {
     let info = b"# Server\r\nexecutable:/srv/k\xfcnstler/redis-server\r\nlistener0:name=tcp,bind=10.9.8.7,port=1\r\n\
         listener1:name=unix,bind=/srv/k\xfcnstler/socket\r\nmaster_host:10.1.2.3\r\n";
+
     let [reply] = &anonymised([(CommandId::Info, Reply::Bulk(info.to_vec()))])[..] else {
         panic!("one reply")
     };
+
     let expected = "# Server\r\nlistener0:name=tcp,port=1\r\nlistener1:name=unix\r\nmaster_host:10.0.0.1\r\n";
     assert_eq!(reply.reply.text(), Some(expected));
 }
@@ -255,6 +272,8 @@ fn anonymises_announced_addresses_that_no_node_table_has() {
     let settings = |host: &str| {
         Reply::Array(["cluster-announce-client-ipv6", host].map(|text| Reply::Bulk(text.into())).into())
     };
+
     let replies = anonymised([(CommandId::ConfigGet, settings("2001:db8::7"))]);
+
     assert_eq!(*replies[0].reply, settings("fd00::1"));
 }

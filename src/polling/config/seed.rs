@@ -175,6 +175,7 @@ mod tests {
             Ok(seed) => seed,
             Err(error) => return error,
         };
+
         let plain = |secret: Option<SecretString>| secret.map(|s| s.expose_secret().to_owned());
         format!("{} {:?} {:?} {:?}", seed.target, seed.tls, plain(seed.username), plain(seed.password))
     }

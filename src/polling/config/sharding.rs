@@ -77,6 +77,7 @@ mod tests {
             let [one] = all[..] else { panic!("{name} is watched by {all:?} of {count}") };
             one
         };
+
         (0..CLUSTERS).map(|n| owner(format!("cluster-{n}"))).collect()
     }
 
@@ -85,14 +86,17 @@ mod tests {
         let mut before = owners(1);
         for count in 2..=9 {
             let after = owners(count);
+
             let moved: Vec<_> = before.iter().zip(&after).filter(|(a, b)| a != b).map(|(_, b)| *b).collect();
             assert!(moved.iter().all(|to| *to == count - 1), "between exporters that were there: {moved:?}");
+
             let fair = CLUSTERS / count as usize;
             assert!(
                 (fair * 4 / 5..fair * 6 / 5).contains(&moved.len()),
                 "{} of {CLUSTERS} moved to {count}",
                 moved.len()
             );
+
             before = after;
         }
     }
@@ -100,6 +104,7 @@ mod tests {
     #[test]
     fn divides_clusters_evenly() {
         let owners = owners(5);
+
         for index in 0..5 {
             let share = owners.iter().filter(|owner| **owner == index).count();
             assert!((320..=480).contains(&share), "exporter {index} has {share} of {CLUSTERS}");
@@ -113,7 +118,8 @@ mod tests {
         assert_eq!(weight(1_234_567, 0), 6_457_827_717_110_365_317);
         assert_eq!(weight(1_234_567, 1), 3_203_168_211_198_807_973);
         assert_eq!(hash("foobar"), 0x8594_4171_f739_67e8);
-        // A name of no bytes too has one.
+
+        // An empty name also has exactly one exporter.
         assert_eq!((0..3).filter(|index| ExporterShard::new(*index, 3).unwrap().watches("")).count(), 1);
     }
 

@@ -144,20 +144,24 @@ mod tests {
     fn values_follow_memory_and_open_files() {
         let files = ProcFiles::open();
         let before = files.read();
+
         let more_files: Vec<_> = (0..64).map(|_| File::open("/proc/self/stat").expect("a file")).collect();
         let memory = vec![1u8; 32 << 20];
         let process = files.read();
+
         assert!(
-            process.resident_bytes >= before.resident_bytes.map(|bytes| bytes + (16 << 20)),
+            process.resident_bytes.unwrap() >= before.resident_bytes.unwrap() + (16 << 20),
             "{process:?}"
         );
-        assert!(process.open_fds > before.open_fds, "{process:?}");
+        assert!(process.open_fds.unwrap() > before.open_fds.unwrap(), "{process:?}");
         drop((more_files, memory));
+
         assert!(process.resident_bytes.is_some_and(|bytes| bytes > 100_000), "{process:?}");
-        assert!(process.virtual_bytes >= process.resident_bytes, "{process:?}");
+        assert!(process.virtual_bytes.unwrap() >= process.resident_bytes.unwrap(), "{process:?}");
         assert!(process.threads.is_some_and(|threads| threads >= 1), "{process:?}");
         assert!(process.open_fds.is_some_and(|fds| fds >= 1), "{process:?}");
         assert!(process.cpu_seconds > 0.0, "{process:?}");
+
         let age = process_age().expect("an age");
         assert!(age > Duration::ZERO && age < Duration::from_secs(3600), "{age:?}");
     }

@@ -63,9 +63,11 @@ mod tests {
             sleep(took).await;
             number
         };
+
         let started = Instant::now();
         let limit = ConcurrencyLimit::new(64, PERMIT_TIMEOUT * PERMIT_TIMEOUT_DIVISOR);
         let mut done: Vec<_> = limit.run_all((0..1000).map(query).collect()).collect().await;
+
         done.sort_unstable();
         assert_eq!(done, (0..1000).collect::<Vec<_>>());
         // 900 hanging queries reach the limit of 64 fifteen times.
@@ -77,14 +79,17 @@ mod tests {
         let running = AtomicUsize::new(0);
         let max = AtomicUsize::new(0);
         let run = |_| async {
-            max.fetch_max(running.fetch_add(1, Relaxed) + 1, Relaxed);
+            let now_running = running.fetch_add(1, Relaxed) + 1;
+            max.fetch_max(now_running, Relaxed);
             sleep(Duration::from_millis(5)).await;
             running.fetch_sub(1, Relaxed);
         };
+
         ConcurrencyLimit::new(64, PERMIT_TIMEOUT * PERMIT_TIMEOUT_DIVISOR)
             .run_all((0..200).map(run).collect())
             .collect::<Vec<_>>()
             .await;
+
         assert_eq!(max.into_inner(), 64);
     }
 }

@@ -198,12 +198,15 @@ mod tests {
         let start = Instant::now();
         let settings = Poll::default();
         let mut node = ProbedNode::new(start, offset, settings.slow_interval);
+
         let mut probes = Vec::new();
         for poll in 0..12 {
             let signs = before_poll(poll, &mut node);
             let since_start = settings.interval * poll;
             let is_due = node.schedule_if_due(start + since_start, signs, settings);
-            probes.extend(is_due.then_some(since_start.as_secs()));
+            if is_due {
+                probes.push(since_start.as_secs());
+            }
         }
         probes
     }
@@ -225,13 +228,16 @@ mod tests {
             }
             0
         });
+
         assert_eq!(probes, [5, 10, 15, 20, 35]);
     }
 
     #[test]
     fn probe_without_a_file_descriptor_is_no_failure() {
         let mut node = ProbedNode::new(Instant::now(), 0.0, Duration::ZERO);
+
         node.add_result(Err(QueryError::Connect(String::new()).with_cause(ErrorCause::OutOfFiles)));
+
         assert_eq!(node.newest, ConnectionProbe::Succeeded(None));
     }
 

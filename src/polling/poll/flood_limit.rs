@@ -59,6 +59,7 @@ mod tests {
     fn writes_the_first_messages_of_a_flood_and_the_last() {
         let mut limit = FloodLimit::default();
         let mut written = Vec::new();
+
         for second in (0..700).step_by(5) {
             let now = MonotonicTime::from_seconds(f64::from(second));
             written.extend(limit.release(now));
@@ -69,6 +70,8 @@ mod tests {
                 written.extend(limit.admit("other".to_owned(), -1, now).map(|it| (it, 0)));
             }
         }
+
+        // Each message, which is its second or -1, with the number of messages left out before it.
         assert_eq!(written, [(0, 0), (5, 0), (10, 0), (15, 0), (-1, 0), (200, 36), (600, 0)]);
     }
 }

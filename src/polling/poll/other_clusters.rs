@@ -149,9 +149,12 @@ mod tests {
     fn finds_the_other_clusters_that_have_a_node_now() {
         let index = index(&[("a", "12"), ("b", "23"), ("c", "24"), ("d", "5")]);
         let sharing = |digits| names(index.list_sharing("a", ids(digits).into_iter()));
+
         assert_eq!([sharing("1"), sharing("123"), sharing("5")], ["", "bc", "d"]);
+
         index.set_ids(&Arc::from("b"), &ids("3"));
         assert_eq!(sharing("12"), "c");
+
         index.remove("c");
         assert_eq!(sharing("124"), "");
         assert_eq!(index.lock().clusters.len(), 4, "a removed node takes no memory");
@@ -166,13 +169,18 @@ mod tests {
             index.list_all_if_due("a", &ids(digits), now, &mut last).map(names)
         };
         let all = Some("bc".to_owned());
+
         assert_eq!([list("1", 0.0), list("1", 5.0)], [all.clone(), None]);
+
         index.set_ids(&Arc::from("b"), &ids("2"));
         assert_eq!(list("1", 10.0), None, "the same ids are no change");
+
         index.set_ids(&Arc::from("b"), &ids("24"));
         assert_eq!([list("1", 15.0), list("1", 20.0)], [all.clone(), None]);
         assert_eq!(list("15", 25.0), all, "the cluster itself has a new node");
+
         assert_eq!([list("1", 620.0), list("1", 630.0)], [None, all.clone()]);
+
         index.set_ids(&Arc::from("a"), &ids(""));
         assert_eq!([list("", 635.0), list("", 640.0)], [all.clone(), all]);
     }

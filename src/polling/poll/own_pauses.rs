@@ -41,7 +41,11 @@ mod tests {
             std::thread::sleep(4 * TICK);
             start..now()
         };
+
         let blocked = record_own_pauses(block, &mut pauses).await;
-        assert!(matches!(&pauses[..], [pause] if pause.start <= blocked.start && blocked.end <= pause.end));
+
+        let [pause] = &pauses[..] else { panic!("{} pauses", pauses.len()) };
+        assert!(pause.start <= blocked.start);
+        assert!(blocked.end <= pause.end);
     }
 }

@@ -299,6 +299,7 @@ mod tests {
             let nodes = (1..=count).map(|port| format!("a:{port}").into()).collect();
             describe_subject(&Subject { nodes, ..Subject::default() })
         };
+
         assert!(describe(20).ends_with("a:19, a:20"));
         assert_eq!(describe(1000), format!("{} and 980 more", describe(20)));
     }
@@ -318,6 +319,8 @@ mod tests {
             }
         };
         let mut log = ProblemLog::default();
+
+        // The alerts of a poll, and those of them that have changed.
         for (alerts, changed) in [
             (vec![alert("a", true), alert("b", true)], vec![alert("a", true), alert("b", true)]),
             (vec![], vec![]),

@@ -241,12 +241,15 @@ mod tests {
         let files = TempDir::new().expect("a directory");
         let hosts = files.path().join("hosts");
         let write = |text: &str| fs::write(&hosts, text).expect("written");
+
         // Nothing listens on this port.
         let resolver = Resolver::from_files(files.path().join("resolv.conf"), &hosts, 1);
         write("127.0.0.1 a\n127.0.0.2 a\n");
         let mut seeds = Seeds::new(&cluster(&["a:7000", "10.0.0.1:7001", "b:7002"]), Arc::new(resolver));
         seeds.waits_for_all_names = true;
+
         let (chosen, failed) = seeds.refresh(true, None, HANGS).await;
+
         let known = ["a:7000: 127.0.0.1:7000 127.0.0.2:7000", "10.0.0.1:7001: 10.0.0.1:7001", "b:7002: ?"];
         assert_eq!(texts(&seeds), known);
         assert_eq!(chosen.len(), 3);
@@ -261,8 +264,10 @@ mod tests {
             }
             seeds.refresh(true, Some(&view), HANGS).await.0
         };
+
         write("");
         until("a:7000: 127.0.0.1:7000 127.0.0.2:7000?").await;
+
         write("127.0.0.3 a\n");
         let wanted = until("a:7000: 127.0.0.3:7000").await;
         assert!(wanted.contains(&Target::Tcp(Address::new("127.0.0.3", 7000))));

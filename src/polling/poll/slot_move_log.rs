@@ -88,6 +88,7 @@ mod tests {
             id,
             change: TopologyChange::SlotsMoved { gained, lost },
         };
+
         let mut log = SlotMoveLog::default();
         let mut lines = Vec::new();
         for poll in 0..60 {
@@ -95,6 +96,7 @@ mod tests {
                 if poll < 50 { vec![change("a:1", 0, 20), change("b:1", 20, 0)] } else { Vec::new() };
             lines.extend(log.find_due(&changes, MonotonicTime::from_seconds(f64::from(poll) * 5.0)));
         }
+
         let lines = Vec::from_iter(lines.iter().map(|line| (&*line.node, line.gained, line.lost)));
         assert_eq!(lines, [("a:1", 0, 20), ("b:1", 20, 0), ("a:1", 0, 980), ("b:1", 980, 0)]);
     }

@@ -73,9 +73,12 @@ mod tests {
     async fn large_work_stays_on_one_other_thread_also_after_a_panic() {
         let worker = Worker::default();
         assert_eq!(worker.run(MAX_NODES_INLINE, || current().id()).await, current().id());
+
         let thread = worker.run(MAX_NODES_INLINE + 1, || current().id()).await;
         assert_ne!(thread, current().id());
-        assert!(AssertUnwindSafe(worker.run(1000, || panic!("on purpose"))).catch_unwind().await.is_err());
+
+        let panicked = AssertUnwindSafe(worker.run(1000, || panic!("on purpose"))).catch_unwind().await;
+        assert!(panicked.is_err());
         assert_eq!(worker.run(1000, || current().id()).await, thread);
     }
 }

@@ -119,13 +119,16 @@ mod tests {
         ] {
             assert_eq!(check_auth(&Reply::error(line)).unwrap_err().error.kind(), kind, "{line}");
         }
+
         assert_eq!(check_auth(&Reply::Status("OK".into())), Ok(()));
     }
 
     #[test]
     fn hides_password_that_the_server_repeats() {
         let reply = Reply::error("ERR unknown command 'AUTH', with args beginning with: 's3cret' ");
+
         let error = check_auth(&reply).unwrap_err().error;
+
         assert_eq!(error.kind(), "auth");
         assert!(!error.to_string().contains("s3cret"), "{error}");
     }

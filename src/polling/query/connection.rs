@@ -300,6 +300,7 @@ mod tests {
             connection.needs_certificate_check(connection.opened + age, WallTime::from_seconds(1000.0), 60.0)
         };
         let later = CERTIFICATE_CHECK + Duration::from_secs(1);
+
         assert!(needs_check(Some(59.0), None, later));
         assert!(needs_check(Some(3600.0), Some(1.0), later), "that of the exporter");
         assert!(!needs_check(Some(59.0), None, Duration::ZERO), "it was presented a moment ago");
@@ -315,6 +316,7 @@ mod tests {
             |stream| Connection::new(Box::new(stream), Request::default(), CertificateExpiry::default());
         let mut connection = new(client);
         assert!(connection.probe_for_reuse(0.0));
+
         server.write_all(b":1\r\n").await.unwrap();
         assert!(!connection.probe_for_reuse(0.0));
 
@@ -329,11 +331,16 @@ mod tests {
         let (client, mut server) = tokio::io::duplex(256);
         let mut connection =
             Connection::new(Box::new(client), Request::default(), CertificateExpiry::default());
-        assert!(connection.send_ping() && !connection.send_ping());
+
+        assert!(connection.send_ping());
+        assert!(!connection.send_ping());
+
         server.write_all(b"+PO").await.unwrap();
         assert!(connection.read_pong() == PingState::Sent);
+
         server.write_all(b"NG\r\n:1\r\n").await.unwrap();
         assert!(connection.probe_for_reuse(0.0));
+
         let request = connection.next_request(Commands::Only(&[]));
         let deadline = Deadline::after(Instant::now(), Duration::from_secs(10));
         assert_eq!(connection.exchange(&request, deadline).await.unwrap().0, [Reply::Int(1)]);
@@ -346,8 +353,10 @@ mod tests {
             Connection::new(Box::new(client), Request::default(), CertificateExpiry::default());
         let request = connection.next_request(Commands::Only(&[]));
         server.write_all(b"+PONG\r\n:1\r\n").await.unwrap();
+
         let deadline = Deadline::after(Instant::now(), Duration::from_secs(10));
         let (replies, _) = connection.exchange(&request, deadline).await.unwrap();
+
         assert_eq!(replies[0], Reply::Status("PONG".into()));
         assert!(!connection.probe_for_reuse(0.0));
     }

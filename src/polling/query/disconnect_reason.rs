@@ -91,6 +91,7 @@ mod tests {
         let (mut client, mut server) = tokio::io::duplex(1024);
         server.write_all(bytes).await.unwrap();
         drop(server);
+
         let mut reader = ReplyReader::new(&mut client);
         assert_eq!(reader.exchange(b"PING\r\nPING\r\n", 2).await, None);
         disconnect_reason(&reader.received, true).error
@@ -135,6 +136,7 @@ mod tests {
     async fn hides_password_that_the_server_repeats() {
         for echo in [&b"echo: *2\r\n$4\r\nAUTH\r\n$6\r\ns3cret\r\n"[..], b"+got auth s3cret\r\nwhat?"] {
             let reason = reason(echo).await;
+
             assert_eq!(reason.kind(), "protocol");
             assert!(!reason.to_string().contains("s3cret"), "{reason}");
         }

@@ -110,8 +110,10 @@ mod tests {
             duration: Duration::ZERO,
             reply: Reply::error("NOPERM no").into(),
         }]);
+
         last.expire_denials(sent_at.plus(Duration::from_secs(3599)));
         assert!(last.is_denied(command));
+
         last.expire_denials(sent_at.plus(Duration::from_secs(3600)));
         assert_eq!(last.get(command), None);
     }

@@ -302,6 +302,7 @@ mod tests {
     fn simulate(replies: &[u64], do_others_reply: bool, pause: std::ops::Range<u64>) -> (Scope, u64) {
         let mut wait = OpenWait::new(at(0), at(0), Duration::ZERO);
         let mut pending = Vec::new();
+
         for now in (1..10_000).filter(|now| !pause.contains(now)) {
             if now >= replies[0] {
                 wait.end_first(Some(at(now)));
@@ -309,12 +310,14 @@ mod tests {
             for (id, _) in pending.extract_if(.., |(_, due): &mut (PingId, u64)| *due <= now) {
                 wait.end_further_ping(id, Some(RoundTrip { sent_at: id.started_at, replied_at: at(now) }));
             }
+
             if now % 10 == 0 {
                 wait.add_look(at(now));
             }
             if do_others_reply {
                 wait.add_other_node(RoundTrip { sent_at: at(140), replied_at: at(150) });
             }
+
             if wait.needs_further_ping() {
                 pending.push((wait.start_further_ping(at(now)), replies[wait.further.len()]));
             }
@@ -322,6 +325,7 @@ mod tests {
                 return (decided.scope, decided.end.0 / 1000);
             }
         }
+
         panic!("{wait:?}");
     }
 
@@ -330,6 +334,7 @@ mod tests {
         for replies in [[800, 800, 801], [1004, 800, 801], [800, 1004, 801]] {
             assert_eq!(simulate(&replies, true, 0..0), (Scope::Node, 800), "{replies:?}");
         }
+
         assert_eq!(simulate(&[6500; 4], true, 0..0), (Scope::Node, 6500));
     }
 

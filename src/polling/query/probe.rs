@@ -158,7 +158,9 @@ mod tests {
             tokio::io::AsyncReadExt::read_u8(&mut server).await?;
             server.write_all(&bytes).await
         });
+
         let has_reply = log_in_and_send(stream, None, CommandId::Ping).await;
+
         let recording = std::mem::take(&mut *recording.lock().unwrap());
         check_replies(recording, Ok(has_reply), false).err().map(|reason| reason.error.kind())
     }
@@ -182,6 +184,7 @@ mod tests {
     #[tokio::test]
     async fn limits_what_reaches_the_parser_of_the_crate() {
         let endless = |start: &str, part: &str| (start.to_owned() + &part.repeat(100_000)).into_bytes();
+
         assert_eq!(probe(endless("+", "x")).await, Some("too_large"));
         assert_eq!(probe(endless("$250000000\r\n", "x")).await, Some("too_large"));
         assert_eq!(probe(endless("*1000000\r\n", ":1\r\n")).await, Some("too_large"));

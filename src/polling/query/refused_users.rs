@@ -47,7 +47,9 @@ mod tests {
             refused.copy_to(&mut connection, sent_at.plus(Duration::from_secs(seconds)));
             connection
         };
+
         assert!(!connect(3600).is_denied(command));
+
         let mut early = connect(3599);
         early.expire_denials(sent_at.plus(Duration::from_secs(86_400)));
         assert!(early.is_denied(command));

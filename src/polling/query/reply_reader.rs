@@ -154,6 +154,7 @@ mod tests {
             }
             let (mut client, mut server) = tokio::io::duplex(piece);
             let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+
             let read = runtime.block_on(async {
                 let send = async {
                     for piece in bytes.chunks(piece) {
@@ -164,6 +165,7 @@ mod tests {
                 let mut reader = ReplyReader::new(&mut client);
                 tokio::join!(reader.exchange(b"", replies.len()), send).0
             });
+
             prop_assert_eq!(read, Some(replies));
         }
     }

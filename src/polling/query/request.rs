@@ -273,7 +273,10 @@ mod tests {
     #[test]
     fn shortens_long_error() {
         let line = format!("ERR {}", "x".repeat(100_000));
+
         let Reply::Error { code, text } = shorten_error(Reply::error(&line)) else { panic!("no error") };
-        assert_eq!((code.as_str(), text.len()), ("ERR", LONGEST_ERROR));
+
+        assert_eq!(code.as_str(), "ERR");
+        assert_eq!(text.len(), LONGEST_ERROR);
     }
 }

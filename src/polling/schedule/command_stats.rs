@@ -173,6 +173,7 @@ mod tests {
     fn due_after(counters: fn(u64) -> (u64, u64, u64)) -> Vec<u64> {
         let mut schedule = CommandStatsSchedule::default();
         let mut due = Vec::new();
+
         for poll in 0..20 {
             let (errors, keys, commands) = counters(poll);
             schedule.add_signs(Signs {
@@ -182,7 +183,9 @@ mod tests {
                 commands,
                 ..Signs::default()
             });
-            due.extend(schedule.is_due.then_some(poll));
+            if schedule.is_due {
+                due.push(poll);
+            }
         }
         due
     }
@@ -195,11 +198,16 @@ mod tests {
     #[test]
     fn short_poll_interval_does_not_read_a_quiet_node_more_often() {
         let mut schedule = CommandStatsSchedule::default();
-        let due = (0..40).filter(|second| {
+        let mut due = Vec::new();
+
+        for second in 0..40 {
             schedule.add_signs(Signs { at: MonotonicTime(second * 1_000_000), ..Signs::default() });
-            schedule.is_due
-        });
-        assert!(due.eq([0, 5, 10, 15]));
+            if schedule.is_due {
+                due.push(second);
+            }
+        }
+
+        assert_eq!(due, [0, 5, 10, 15]);
     }
 
     #[test]
@@ -211,38 +219,54 @@ mod tests {
     fn is_due_while_the_thread_is_busy_and_after_a_late_reply() {
         let mut schedule = CommandStatsSchedule::default();
         let mut due = Vec::new();
+
         for poll in 0..20_u32 {
             let busy = f64::from(poll.clamp(8, 10)) * 4.0;
             let response = if poll == 15 { 0.3 } else { 0.1 };
             let at = MonotonicTime::from_seconds(f64::from(poll) * 5.0);
             schedule.add_signs(Signs { at, busy, response, ..Signs::default() });
-            due.extend(schedule.is_due.then_some(poll));
+            if schedule.is_due {
+                due.push(poll);
+            }
         }
+
         assert_eq!(due[4..], [9, 10, 15]);
     }
 
     #[test]
     fn is_due_once_after_a_request_for_a_handover_and_for_a_while_after_a_promotion() {
         let mut schedule = CommandStatsSchedule::default();
-        let due = (0..20).filter(|poll| {
+        let mut due = Vec::new();
+
+        for poll in 0..20 {
             let at = MonotonicTime(poll * 5_000_000);
-            let handover_requests = u64::from(*poll >= 10);
-            schedule.add_signs(Signs { at, handover_requests, is_replica: *poll < 15, ..Signs::default() });
-            schedule.is_due
-        });
-        assert!(due.skip(4).eq([10, 15, 16, 17, 18]));
+            let handover_requests = u64::from(poll >= 10);
+            schedule.add_signs(Signs { at, handover_requests, is_replica: poll < 15, ..Signs::default() });
+            if schedule.is_due {
+                due.push(poll);
+            }
+        }
+
+        assert_eq!(due[4..], [10, 15, 16, 17, 18]);
     }
 
     #[test]
     fn is_due_while_a_replica_is_missing_and_once_when_a_link_is_up() {
         let mut schedule = CommandStatsSchedule::default();
-        let due = (0..200).filter(|poll| {
+        let mut due = Vec::new();
+
+        for poll in 0..200 {
             let at = MonotonicTime(poll * 5_000_000);
-            let replicas = usize::from(!(10..13).contains(poll) && *poll < 50);
-            schedule.add_signs(Signs { at, replicas, is_link_up: *poll >= 20, ..Signs::default() });
-            schedule.is_due
-        });
-        assert!(due.skip(4).eq([10, 11, 12, 20].into_iter().chain(50..170)));
+            let has_replica = !(10..13).contains(&poll) && poll < 50;
+            let replicas = usize::from(has_replica);
+            schedule.add_signs(Signs { at, replicas, is_link_up: poll >= 20, ..Signs::default() });
+            if schedule.is_due {
+                due.push(poll);
+            }
+        }
+
+        let expected = Vec::from_iter([10, 11, 12, 20].into_iter().chain(50..170));
+        assert_eq!(due[4..], expected);
     }
 
     #[test]

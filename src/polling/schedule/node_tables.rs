@@ -205,7 +205,7 @@ fn node_state(snapshot: &NodeSnapshot) -> Option<(u64, Role, [Option<&str>; 3])>
 mod tests {
     use super::*;
 
-    /// Help texts and documents have these numbers as plain text.
+    /// Help texts and documents have `LARGE_CLUSTER_ABOVE` and `MAX_TABLE_AGE` as plain text.
     #[test]
     fn texts_name_the_limits() {
         let help = |name| {
@@ -217,6 +217,7 @@ mod tests {
         let nodes = format!("{LARGE_CLUSTER_ABOVE} nodes");
         let minutes = format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60);
         let rules = include_str!("../../../docs/how-it-decides.md");
+
         for (text, expected) in [
             (help("poll_duration_seconds"), [&*nodes; 2]),
             (help("view_age_seconds"), [&*nodes, &*minutes]),

@@ -186,6 +186,7 @@ mod tests {
     #[test]
     fn rate_does_not_depend_on_the_poll_interval() {
         let polls = |step| (0..=60).step_by(step).map(|at| (at, if at >= 30 { 600 } else { 0 }));
+
         assert_eq!([1, 5, 60].map(|step| rate(&read(polls(step)))), [Some(10.0); 3]);
         assert_eq!(rate(&read([(0, 0), (300, 600), (600, 900)])), Some(1.0));
     }
@@ -193,6 +194,7 @@ mod tests {
     #[test]
     fn keeps_few_readings_and_drops_those_before_the_window() {
         let readings = read((0..=300).map(|at| (at, if at < 200 { 0 } else { 600 })));
+
         assert!(readings.all.len() <= 15, "{}", readings.all.len());
         assert_eq!(rate(&readings), Some(0.0));
     }
@@ -200,8 +202,12 @@ mod tests {
     #[test]
     fn counts_from_zero_and_has_no_rate_over_a_reset() {
         let mut readings = read([(0, 900)]);
+
         let (span, before) = add(&mut readings, 5, "run_id:a", 20).unwrap();
-        assert_eq!((span.count(20, before), span.rate(20, before), rate(&readings)), (20, None, None));
+        assert_eq!(span.count(20, before), 20);
+        assert_eq!(span.rate(20, before), None);
+        assert_eq!(rate(&readings), None);
+
         add(&mut readings, 10, "run_id:a", 70);
         assert_eq!(rate(&readings), Some(10.0));
     }
@@ -210,6 +216,7 @@ mod tests {
     fn remembers_a_reset_in_a_reply_without_a_reading() {
         let mut readings = read([(0, 900)]);
         assert_eq!(readings.follow(&reply("run_id:a\r\ntotal_commands_processed:5")), Continuity::Reset);
+
         let (span, before) = add(&mut readings, 10, "run_id:a", 1000).unwrap();
         assert_eq!(span.count(1000, before), 1000);
     }
@@ -221,6 +228,7 @@ mod tests {
             add(&mut readings, 0, first, 10);
             add(&mut readings, 5, second, 20).is_some()
         };
+
         assert!(!is_compared("run_id:a", "run_id:b"));
         assert!(!is_compared("uptime_in_seconds:90", "uptime_in_seconds:3"));
         assert!(is_compared("uptime_in_seconds:90", "uptime_in_seconds:95"));

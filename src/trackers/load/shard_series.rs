@@ -176,9 +176,15 @@ mod tests {
             let view = ClusterView::empty(MonotonicTime::from_seconds(second));
             tracker.update(&view, None, &[], &[], Duration::from_secs(5))
         };
-        let [_, first, same_step, next_step] = [10.0, 15.0, 20.0, 30.0].map(&mut poll);
+
+        poll(10.0);
+        let first = poll(15.0);
+        let same_step = poll(20.0);
+        let next_step = poll(30.0);
+
         assert!(Arc::ptr_eq(&first.finished, &same_step.finished));
         assert!(Arc::ptr_eq(&first.finished[0], &next_step.finished[0]));
+
         assert_eq!(poll(1e9).count_steps(), MAX_STEPS);
     }
 }

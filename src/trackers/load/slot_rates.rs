@@ -64,9 +64,12 @@ mod tests {
         let mut last = first.clone();
         last[70].cpu_micros = last[70].cpu_micros.map(|micros| micros + 2_000_000);
         last[80].network_bytes = Some(4000);
+
         let hot = find_hot_slots(&first, &last, 4.0);
+
         assert_eq!(hot.iter().map(|slot| slot.slot).collect::<Vec<_>>(), [70, 80]);
-        assert_eq!((hot[0].cpu_ratio, hot[1].network_bytes_per_second), (Some(0.5), Some(1000.0)));
+        assert_eq!(hot[0].cpu_ratio, Some(0.5));
+        assert_eq!(hot[1].network_bytes_per_second, Some(1000.0));
     }
 
     #[test]

@@ -141,13 +141,17 @@ mod tests {
         for poll in 0..500 {
             track.push("a", OffsetSample { at: at(poll as f64), offset: poll * 100 });
         }
-        assert!(!track.starts_after(1000) && track.starts_after(999));
-        assert_eq!((lag_seconds(&track, 1000, at(500.0), 1), track.samples.len()), (490.0, MAX_SAMPLES));
+
+        assert!(!track.starts_after(1000));
+        assert!(track.starts_after(999));
+        assert_eq!(lag_seconds(&track, 1000, at(500.0), 1), 490.0);
+        assert_eq!(track.samples.len(), MAX_SAMPLES);
     }
 
     #[test]
     fn interpolates_offset_between_and_after_samples() {
         let track = track(&[(0.0, 1000), (1.0, 2000), (2.0, 4000)]);
+
         assert_eq!(track.offset_at(at(1.5)), Some(3000.0));
         assert_eq!(track.offset_at(at(2.5)), Some(5000.0));
         assert_eq!(track.offset_at(at(1.0)), Some(2000.0));
@@ -156,6 +160,7 @@ mod tests {
     #[test]
     fn finds_when_an_offset_was_current() {
         let track = track(&[(0.0, 1000), (10.0, 2000)]);
+
         assert_eq!(track.last_time_at(1500), Some(at(5.0)));
         assert_eq!(track.last_time_at(500), Some(at(0.0)), "before the first sample");
     }
@@ -164,6 +169,7 @@ mod tests {
     fn idle_time_before_a_write_does_not_count_as_lag() {
         let idle = (0..=60).map(|seconds| (f64::from(seconds), 1000));
         let track = track(&idle.chain([(61.0, 1050), (62.0, 1050)]).collect::<Vec<_>>());
+
         assert_eq!(lag_seconds(&track, 1000, at(62.0), 50), 2.0);
         assert_eq!(lag_seconds(&track, 1025, at(62.0), 25), 1.5);
     }
@@ -184,6 +190,7 @@ mod tests {
                 offset += bytes;
                     history.push((written_at, offset));
                 }
+
                 let offset_after = |seconds| history.iter().rfind(|(at, _)| *at <= seconds).unwrap().1;
                 let polls = (written_at / INTERVAL).ceil() as usize;
                 prop_assume!(polls < MAX_SAMPLES);
@@ -195,6 +202,7 @@ mod tests {
                 let lost = offset - history[received].1;
     let age = now - history[received + 1].0;
                 let reported = lag_seconds(&track, history[received].1, at(now), lost);
+
                 prop_assert!((reported - age).abs() <= INTERVAL + 1e-3, "{reported} for {age}");
             }
         }
@@ -202,8 +210,10 @@ mod tests {
     #[test]
     fn clears_samples_after_restart_or_change_of_replication_history() {
         let mut track = track(&[(0.0, 1000), (1.0, 2000)]);
+
         track.push("a", OffsetSample { at: at(2.0), offset: 5 });
         assert_eq!(track.samples.len(), 1);
+
         track.push("b", OffsetSample { at: at(3.0), offset: 6 });
         assert_eq!(track.samples.len(), 1);
     }

@@ -226,6 +226,7 @@ mod tests {
             share.added += added;
             share.remove_from(counter)
         };
+
         assert_eq!(poll(0, 100), 100);
         assert_eq!(poll(20, 125), 105);
         assert_eq!(poll(20, 130), 105, "the server has counted only 5 of 20 reads");

@@ -77,9 +77,11 @@ mod tests {
     #[test]
     fn joins_both_lists_unless_one_is_empty() {
         let mut sets = DisjointSets((0..6).collect());
+
         sets.join_all([0, 3].iter(), [4, 5].iter());
         sets.join_all([1, 2].iter(), [].iter());
         sets.join_all([].iter(), [1, 2].iter());
+
         assert_eq!([0, 1, 2, 3, 4, 5].map(|index| sets.find_lowest(index)), [0, 1, 2, 0, 0, 0]);
     }
 }

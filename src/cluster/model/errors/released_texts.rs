@@ -111,6 +111,7 @@ mod tests {
     #[test]
     fn suggests_what_to_change_in_the_configuration() {
         let timeout = |during| QueryError::Timeout { during, after_ms: 2000 };
+
         for (error, advice) in [
             (
                 QueryError::Connect("10.0.0.1:1: Connection refused (os error 111)".into()),
@@ -142,6 +143,7 @@ mod tests {
             (QueryError::from_error_reply("LOADING", "Redis is loading the dataset in memory"), None),
         ] {
             let suggested = error.advice();
+
             assert_eq!(suggested.is_some(), advice.is_some(), "{error}: {suggested:?}");
             assert!(
                 suggested.unwrap_or_default().contains(advice.unwrap_or_default()),

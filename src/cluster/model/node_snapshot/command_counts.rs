@@ -208,13 +208,16 @@ mod tests {
     fn tells_missing_fields_from_zero_and_skips_other_sections() {
         let text =
             "a:1\r\ncmdstat_get:calls=7,usec=0,usec_per_call=0.00\r\ncmdstat_set:calls=x\r\nb:calls=2\r\n";
+
         let counts = CommandCounts::from_info(&Info::parse(text), None, CommandName::new);
+
         let fields = [CallField::Calls, CallField::Micros, CallField::Failed];
         let all = Vec::from_iter(
             counts.iter().map(|(name, counts)| (&**name, fields.map(|field| counts.get(field)))),
         );
         assert_eq!(all, [("get", [Some(7), Some(0), None]), ("set", [None; 3])]);
-        assert!(!counts.has_failures() && counts.find("del").is_none());
+        assert!(!counts.has_failures());
+        assert!(counts.find("del").is_none());
     }
 
     #[test]
@@ -230,23 +233,28 @@ mod tests {
         let lines = [("a", 0), ("b", 1), ("c", 2), ("d", 0), ("e", 3), ("f", 0)];
         let text =
             lines.map(|(name, n)| format!("cmdstat_{name}:calls=9,rejected_calls=0,failed_calls={n}\r\n"));
+
         let counts = CommandCounts::from_info(&Info::parse(&text.concat()), None, CommandName::new);
+
         assert_eq!(
             Vec::from_iter(counts.iter().map(|(name, it)| (&**name, it.count(CallField::Failed)))),
             lines
         );
-        assert!(
-            counts
-                .iter_with(&counts)
-                .all(|(name, now, before)| now == before && counts.find(name) == Some(now))
-        );
+
+        assert_eq!(counts.iter_with(&counts).count(), lines.len());
+        for (name, now, before) in counts.iter_with(&counts) {
+            assert!(now == before, "{name}");
+            assert!(counts.find(name) == Some(now), "{name}");
+        }
     }
 
     #[test]
     fn keeps_counts_beyond_32_bits() {
         for numbers @ [calls, micros] in [[(1 << 32) - 1; 2], [1 << 32, 5], [5, 1 << 32]] {
             let text = format!("cmdstat_get:calls={calls},usec={micros},rejected_calls=0,failed_calls=0");
+
             let counts = CommandCounts::from_info(&Info::parse(&text), None, CommandName::new);
+
             let (_, listed) = counts.iter().next().unwrap();
             assert_eq!([CallField::Calls, CallField::Micros].map(|field| listed.count(field)), numbers);
             assert_eq!(counts.find("get"), Some(listed));
@@ -262,11 +270,11 @@ mod tests {
         let earlier = CommandCounts::from_info(&first, None, CommandName::new);
         let pair = |info| {
             let now = CommandCounts::from_info(info, Some(&earlier), CommandName::new);
-            Vec::from_iter(
-                now.iter_with(&earlier)
-                    .map(|(_, now, before)| [now, before].map(|it| it.count(CallField::Calls))),
-            )
+            let pairs = now.iter_with(&earlier);
+            Vec::from_iter(pairs.map(|(_, now, before)| [now, before].map(|it| it.count(CallField::Calls))))
         };
-        assert_eq!((pair(&same), pair(&other)), (vec![[3, 1], [4, 2]], vec![[5, 0], [6, 2]]));
+
+        assert_eq!(pair(&same), vec![[3, 1], [4, 2]]);
+        assert_eq!(pair(&other), vec![[5, 0], [6, 2]]);
     }
 }

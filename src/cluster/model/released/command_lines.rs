@@ -120,19 +120,24 @@ mod tests {
     fn replaces_commands_that_the_service_refuses() {
         let aws = facts("elasticache");
         let line = "redis-cli -h h -p 1 CONFIG SET repl-backlog-size 268435456";
-        assert!(aws.refuses_recommended(line) && !facts("self_hosted").refuses_recommended(line));
+
+        assert!(aws.refuses_recommended(line));
+        assert!(!facts("self_hosted").refuses_recommended(line));
         let command = aws.replace(line).unwrap().shell_command.unwrap();
         assert!(command.contains("ParameterName=repl-backlog-size,ParameterValue=268435456"), "{command}");
 
         let larger = aws.replace("CONFIG SET maxmemory 8gb").unwrap();
         assert_eq!(larger.text, aws.service.change_size.text);
-        assert!(aws.replace("CONFIG REWRITE").is_none() && aws.refuses_recommended("CONFIG REWRITE"));
+
+        assert!(aws.replace("CONFIG REWRITE").is_none());
+        assert!(aws.refuses_recommended("CONFIG REWRITE"));
         assert!(!aws.refuses_recommended("redis-cli -h h -p 1 SLOWLOG GET 10"));
         assert!(aws.refuses_recommended("redis-cli --cluster fix HOST:PORT"));
 
         let rights = aws.replace("redis-cli -h h -p 1 ACL SETUSER mon '+config|get' +ping").unwrap();
         let rights = rights.shell_command.unwrap();
-        assert!(rights.contains("--user-id mon") && rights.ends_with("'+config|get +ping'"), "{rights}");
+        assert!(rights.contains("--user-id mon"), "{rights}");
+        assert!(rights.ends_with("'+config|get +ping'"), "{rights}");
     }
 
     #[test]
@@ -140,13 +145,18 @@ mod tests {
         let commands =
             ["SLOWLOG GET 10", "CONFIG GET save", "CLUSTER MEET a 1", "CLUSTER MEET b 1", "BGSAVE"];
         let commands = commands.map(|command| format!("redis-cli -h h -p 1 {command}")).to_vec();
+
         assert_eq!(facts("self_hosted").replace_refused(commands.clone()), commands);
+
         let followable = facts("memorydb").replace_refused(commands.clone());
         let [slowlog, repair, backup] = &followable[..] else { panic!("{followable:?}") };
         assert_eq!(*slowlog, commands[0]);
-        assert!(repair.starts_with("# AWS repairs") && backup.starts_with("aws memorydb create-snapshot"));
+        assert!(repair.starts_with("# AWS repairs"));
+        assert!(backup.starts_with("aws memorydb create-snapshot"));
+
         let refused: Vec<_> = facts("dragonfly").instructions().map(|(action, _)| action).collect();
-        assert!(!refused.contains(&"save_data") && refused.contains(&"repair_cluster"));
+        assert!(!refused.contains(&"save_data"));
+        assert!(refused.contains(&"repair_cluster"));
         assert_eq!(facts("self_hosted").instructions().count(), 0);
     }
 }

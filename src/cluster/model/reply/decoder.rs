@@ -213,6 +213,7 @@ mod tests {
                 replies.push(reply);
             }
         }
+
         Ok(replies)
     }
 
@@ -224,6 +225,7 @@ mod tests {
     #[test]
     fn stops_at_the_memory_limit() {
         let repeat = |head: &str, text: &str, times| format!("{head}{}", text.repeat(times));
+
         for bytes in [
             "$9000000000000\r\n".to_owned(),
             "*1000000\r\n".to_owned(),
@@ -235,6 +237,7 @@ mod tests {
         ] {
             assert_eq!(decode(bytes.as_bytes(), 100, 1000), Err(DecodeError::TooLarge), "{bytes:.40}");
         }
+
         assert_eq!(decode(b"$5\r\nabcde\r\n", 3, 10), Ok(vec![Reply::Bulk(b"abcde".to_vec())]));
     }
 
@@ -246,8 +249,10 @@ mod tests {
     #[test]
     fn reserves_memory_of_an_array_as_its_elements_arrive() {
         let mut decoder = ReplyDecoder::new(usize::MAX);
+
         assert_eq!(decoder.decode(&mut &b"*100000000000000\r\n"[..]), Ok(None));
         assert_eq!(decoder.arrays[0].0.capacity(), 0);
+
         assert_eq!(decoder.decode(&mut &b":1\r\n".repeat(100)[..]), Ok(None));
         assert!(decoder.arrays[0].0.capacity() <= 200);
     }
@@ -261,6 +266,7 @@ mod tests {
         let mut bytes = Vec::new();
         Reply::Bulk(info.clone().into_bytes()).write_resp(&mut bytes);
         let kept = info.replace(&scripts, "") + "errorstat_other:count=100\r\n";
+
         for piece in [1, 7, 100, 10_000] {
             let replies = decode(&bytes, piece, 200).unwrap();
             assert_eq!(replies[0].text().unwrap(), kept);

@@ -136,14 +136,17 @@ mod tests {
 
     #[test]
     fn every_service_has_an_instruction_for_each_action() {
-        for (service, action) in
-            SERVICES.iter().flat_map(|service| ACTIONS.each_ref().map(|action| (service, action)))
-        {
-            let Instruction { text, shell_command } = (action.instruction)(service);
-            assert!(text.ends_with('.') && !text.contains('`'), "{}: {text}", service.name);
-            let is_own_command = shell_command.is_some_and(|line| line.starts_with("redis-cli"));
+        for service in SERVICES {
             let is_server = ["self_hosted", "dragonfly"].contains(&service.name);
-            assert!(is_server || !is_own_command, "{} {}", service.name, action.name);
+
+            for action in &ACTIONS {
+                let Instruction { text, shell_command } = (action.instruction)(service);
+
+                assert!(text.ends_with('.'), "{}: {text}", service.name);
+                assert!(!text.contains('`'), "{}: {text}", service.name);
+                let is_own_command = shell_command.is_some_and(|line| line.starts_with("redis-cli"));
+                assert!(is_server || !is_own_command, "{} {}", service.name, action.name);
+            }
         }
     }
 }

@@ -66,6 +66,7 @@ mod tests {
     #[test]
     fn rule_for_a_key_is_no_pattern_and_one_word() {
         let (_, newest) = ACL_SUPPORT[2];
+
         for (name, rule) in [
             ("bull:{mail}:wait", "%R~bull:{mail}:wait"),
             ("*", r"%R~\*"),

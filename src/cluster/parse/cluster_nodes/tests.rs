@@ -23,7 +23,8 @@ fn parses_open_slots_host_names_and_ipv6() {
     assert_eq!(reply.open_slots[0].direction, SlotDirection::Migrating);
 
     let other = &reply.table.rows[1];
-    assert_eq!((other.address.as_ref(), other.failure_flag), (None, FailureFlag::Pfail));
+    assert_eq!(other.address.as_ref(), None);
+    assert_eq!(other.failure_flag, FailureFlag::Pfail);
     assert_eq!(reply.disconnected_peers, [other.id]);
 }
 
@@ -33,8 +34,10 @@ fn order_reporting_node_and_times_do_not_change_the_table() {
     let one = format!("{A} a:1@2 myself,master - 0 0 3 connected 0-5\n{B} b:1@2 slave {A} 5 6 3 connected\n");
     let two =
         format!("{B} b:1@2 myself,slave {A} 0 0 3 connected\n{A} a:1@2 master - 8 9 3 disconnected 0-5\n");
+
     let one = parse_cluster_nodes(&Reply::Bulk(one.into()), AT, &mut tables).unwrap();
     let two = parse_cluster_nodes(&Reply::Bulk(two.into()), AT, &mut tables).unwrap();
+
     assert!(Arc::ptr_eq(&one.table, &two.table));
     assert_ne!(one.myself, two.myself);
 }
@@ -63,7 +66,9 @@ fn new_table_shares_memory_of_unchanged_rows() {
 fn ignores_rows_without_id() {
     let reply =
         parse(&format!("{A} a:1@2 myself,slave  0 0 0 connected\n b:1@2 master - 0 0 0 connected 0-5\n"));
-    assert_eq!((reply.table.rows.len(), reply.table.rows[0].primary), (1, None));
+
+    assert_eq!(reply.table.rows.len(), 1);
+    assert_eq!(reply.table.rows[0].primary, None);
 }
 
 #[test]
@@ -72,6 +77,7 @@ fn pong_times_show_whether_nodes_observe_each_other() {
         let others = format!("{B} b:1@2 slave {A} 0 {pong} 3 {link}\n");
         parse(&format!("{A} a:1@2 myself,master - 0 0 3 connected 0-5\n{others}")).receives_pongs
     };
+
     assert_eq!(receives_pongs(1_700_000_000_000u64, "connected"), Some(true));
     assert_eq!(receives_pongs(0, "connected"), Some(false));
     // A node that has just started, while the other one is dead.
@@ -85,6 +91,7 @@ fn finds_spaces_at_every_position() {
         for start in 0..bytes.len() {
             let line: Vec<u8> =
                 (0..length).map(|index| bytes[(start + index * (index + 3) / 2) % bytes.len()]).collect();
+
             let found = line.iter().enumerate().filter(|(_, byte)| **byte == b' ').map(|(index, _)| index);
             let expected: Vec<usize> = found.chain(std::iter::repeat(length)).take(8).collect();
             assert_eq!(find_spaces(&line).as_slice(), expected, "{line:?}");
@@ -95,7 +102,9 @@ fn finds_spaces_at_every_position() {
 #[test]
 fn error_contains_line_number() {
     let text = format!("{A} a:1@2 myself,master - 0 0 3 connected 0-5\n{B} b:1@2 slave\n");
+
     let error = parse_cluster_nodes(&Reply::Bulk(text.into()), AT, &mut NodeTables::default()).unwrap_err();
+
     assert_eq!(error.what, "eight columns");
     assert!(error.at.starts_with("line 2"), "{error}");
 }

@@ -120,6 +120,7 @@ mod tests {
     fn table_has_every_setting_that_a_runbook_changes_for_a_while() {
         let calls = CHECKS.iter().flat_map(|check| check.runbook.split("#change-a-setting) `").skip(1));
         let settings = Vec::from_iter(calls.filter_map(|call| call.split('`').next()));
+
         assert!(!settings.is_empty());
         for setting in settings {
             assert!(EMERGENCY_VALUES.iter().any(|row| row.setting == setting), "{setting}");

@@ -149,17 +149,16 @@ mod tests {
         .map(|line| format!("repair {line}"));
 
         for line in &lines {
-            assert_eq!(
-                Repair::from_command_line(line).map(|call| call.to_command_line()).as_ref(),
-                Some(line)
-            );
+            let printed = Repair::from_command_line(line).map(|call| call.to_command_line());
+            assert_eq!(printed.as_ref(), Some(line));
         }
 
         for operation in Repair::augment_args(Command::new("repair")).get_subcommands() {
-            let own =
-                lines.iter().filter(|line| line.starts_with(&format!("repair {} ", operation.get_name())));
+            let prefix = format!("repair {} ", operation.get_name());
+            let own = lines.iter().filter(|line| line.starts_with(&prefix));
             let words = Vec::from_iter(own.flat_map(|line| line.split(' ')));
             let flags = operation.get_arguments().filter_map(|flag| Some(format!("--{}", flag.get_long()?)));
+
             for word in flags.chain([operation.get_name().to_owned()]) {
                 assert!(words.contains(&&*word), "{word} is not tested");
             }

@@ -195,7 +195,9 @@ mod tests {
             ("resync a:1,b:1", "works with save"),
         ] {
             let error = read(&format!("{line} --each")).split().unwrap_err();
-            assert!(error.contains(reason) && !error.contains("secret"), "{line}: {error}");
+
+            assert!(error.contains(reason), "{line}: {error}");
+            assert!(!error.contains("secret"), "{line}: {error}");
         }
     }
 }

@@ -160,18 +160,25 @@ mod tests {
             "# a\n\nx <script>x</script> [b](node_failed.md) [c](javascript:x) **d** <i>e</i>\n\n\
              ```console\n$ redis-cli <HOST>  # Caution: it deletes keys\n```\n",
         );
-        assert!(html.contains("<h1>a</h1>") && html.contains("<strong>d</strong>"), "{html}");
+
+        assert!(html.contains("<h1>a</h1>"), "{html}");
+        assert!(html.contains("<strong>d</strong>"), "{html}");
         assert!(html.contains("<a href=\"/runbooks/node_failed\">b</a> <a href=\"#\">c</a>"), "{html}");
-        assert!(html.contains("&lt;script&gt;") && html.contains("&lt;i&gt;e&lt;/i&gt;"), "{html}");
+        assert!(html.contains("&lt;script&gt;"), "{html}");
+        assert!(html.contains("&lt;i&gt;e&lt;/i&gt;"), "{html}");
         assert!(html.contains("data-copy=\"redis-cli &lt;HOST&gt;\""), "{html}");
         assert!(html.contains("Caution: it deletes keys"), "{html}");
-        assert!(!html.contains("<script") && !html.contains("<i>"), "{html}");
+        assert!(!html.contains("<script"), "{html}");
+        assert!(!html.contains("<i>"), "{html}");
     }
 
     #[test]
     fn links_in_runbooks_are_valid() {
         for check in CHECKS {
-            assert!(!render_markdown(check.runbook).contains("href=\"#\""), "{}", check.code);
+            let html = render_markdown(check.runbook);
+
+            assert!(!html.is_empty(), "{}", check.code);
+            assert!(!html.contains("href=\"#\""), "{}", check.code);
         }
     }
 
@@ -182,6 +189,7 @@ mod tests {
             .map(|check| (check.code, write_runbook(check)))
             .chain([("procedures", write_procedures())]);
         let pages: BTreeMap<_, _> = pages.map(|(name, text)| (name, render_markdown(&text))).collect();
+
         // The steps of a finding have the links of their templates.
         let sources =
             CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).map(render_markdown).join("");
@@ -192,6 +200,7 @@ mod tests {
             assert!(pages[page].contains(&format!(" id=\"{anchor}\"")), "{page}#{anchor}");
             sections += 1;
         }
+
         assert!(sections > CHECKS.len(), "{sections}");
     }
 

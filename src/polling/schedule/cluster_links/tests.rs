@@ -29,6 +29,7 @@ fn node(node: usize, memory: u64) -> NodeSnapshot {
         duration: took,
         reply,
     }];
+
     let failed = Replies::from_error(
         target(node),
         MonotonicTime::default(),
@@ -58,9 +59,11 @@ impl Cluster {
     fn poll(&mut self, slow: bool) -> Vec<usize> {
         let targets: Vec<Target> = self.nodes.iter().map(|snapshot| snapshot.target.clone()).collect();
         let previous = self.nodes.iter().map(|snapshot| (&snapshot.target, snapshot)).collect();
+
         let now = if slow { self.schedule.next_slow_poll } else { MonotonicTime::default() };
         self.schedule.start_poll(now);
         self.schedule.start_round(&targets.iter().cloned().collect(), targets.len(), &previous);
+
         let queried: Vec<usize> =
             (0..targets.len()).filter(|index| self.schedule.options(&targets[*index]).links).collect();
         for index in &queried {
@@ -70,12 +73,18 @@ impl Cluster {
             }
             self.schedule.record_query(snapshot);
         }
+
         queried
     }
 
     /// Polls `count` times, every third time slow, and returns the nodes that were queried in each poll.
     fn poll_times(&mut self, count: usize) -> Vec<Vec<usize>> {
-        (0..count).map(|number| self.poll(number % 3 == 0)).collect()
+        let mut polls = Vec::new();
+        for number in 0..count {
+            let is_slow = number % 3 == 0;
+            polls.push(self.poll(is_slow));
+        }
+        polls
     }
 
     /// For each node, the indices of the polls that queried it.
@@ -111,6 +120,7 @@ fn queries_up_to_eight_nodes_with_every_slow_poll_only() {
     for nodes in 1..=8 {
         let mut cluster = Cluster::with_nodes(nodes);
         let all: Vec<usize> = (0..nodes).collect();
+
         assert_eq!(cluster.poll_times(6), [all.clone(), vec![], vec![], all, vec![], vec![]]);
     }
 }
@@ -120,7 +130,9 @@ fn never_queries_more_rows_than_eight_nodes_have_or_two_nodes() {
     for nodes in [9, 12, 20, 57, 100, 200, 1000] {
         let mut cluster = Cluster::with_nodes(nodes);
         let limit = (8 * 14 / (2 * (nodes - 1))).max(2);
+
         let sizes: Vec<usize> = cluster.poll_times(60).iter().map(Vec::len).collect();
+
         assert!(sizes.iter().all(|size| *size <= limit), "{nodes} nodes, limit {limit}: {sizes:?}");
         assert_eq!(sizes[0], limit);
     }
@@ -128,9 +140,11 @@ fn never_queries_more_rows_than_eight_nodes_have_or_two_nodes() {
 
 #[test]
 fn queries_every_node_once_before_any_twice() {
+    // The number of nodes, and the number of polls within which each is queried.
     for (nodes, within) in [(9, 3), (12, 3), (20, 10), (100, 50), (300, 150)] {
         let mut cluster = Cluster::with_nodes(nodes);
         let polls = cluster.poll_times(2 * within);
+
         for (node, queried_in) in cluster.polls_by_node(&polls).into_iter().enumerate() {
             assert!(
                 matches!(queried_in[..], [first, second] if second - first <= within),
@@ -143,13 +157,16 @@ fn queries_every_node_once_before_any_twice() {
 #[test]
 fn queries_node_again_when_memory_of_its_links_has_changed() {
     let mut cluster = Cluster::with_nodes(100).with_known_links();
+
     cluster.set_links_memory(70, BASELINE + MIN_MEMORY_CHANGE - 1);
     assert_eq!(cluster.poll(false), [0; 0]);
+
     for node in [70, 20, 45] {
         cluster.set_links_memory(node, BASELINE + MIN_MEMORY_CHANGE);
     }
     assert_eq!(cluster.poll(false), [20, 45, 70]);
     assert_eq!(cluster.poll(false), [0; 0], "unchanged since the last query");
+
     cluster.set_links_memory(20, BASELINE);
     assert_eq!(cluster.poll(false), [20], "less memory is a change too");
 }
@@ -160,9 +177,12 @@ fn queries_idle_links_only_after_a_change_or_a_long_time() {
     for snapshot in &mut cluster.nodes {
         snapshot.bus_links = Ok(BusLinks { inbound: 29, outbound: 29, ..BusLinks::default() });
     }
+
     assert_eq!(cluster.poll_times(90).concat(), [0; 0]);
+
     cluster.set_links_memory(7, BASELINE - 1);
     assert_eq!(cluster.poll(false), [7]);
+
     let polls = cluster.poll_times(60);
     assert!(cluster.polls_by_node(&polls).iter().all(|queried_in| !queried_in.is_empty()));
 }
@@ -171,10 +191,13 @@ fn queries_idle_links_only_after_a_change_or_a_long_time() {
 fn queries_node_with_every_poll_while_a_link_may_be_full() {
     let mut cluster = Cluster::with_nodes(100).with_known_links();
     cluster.set_buffer_limit(100_000);
+
     cluster.set_links_memory(3, 79_999);
     assert_eq!(cluster.poll(false), [0; 0]);
+
     cluster.set_links_memory(3, 80_000);
     assert_eq!([cluster.poll(false), cluster.poll(false)], [[3], [3]]);
+
     cluster.set_buffer_limit(0);
     assert_eq!(cluster.poll(false), [0; 0], "without a limit no link can be full");
 }
@@ -185,7 +208,12 @@ fn queries_eight_changed_nodes_at_a_time() {
     for node in 0..40 {
         cluster.set_links_memory(node, BASELINE + MIN_MEMORY_CHANGE);
     }
-    let polls: Vec<Vec<usize>> = (0..5).map(|_| cluster.poll(false)).collect();
+
+    let mut polls = Vec::new();
+    for _ in 0..5 {
+        polls.push(cluster.poll(false));
+    }
+
     assert!(polls.iter().all(|polled| polled.len() == MAX_CHANGED_PER_POLL));
     assert!(cluster.polls_by_node(&polls).iter().all(|queried_in| queried_in.len() == 1));
 }
@@ -194,8 +222,11 @@ fn queries_eight_changed_nodes_at_a_time() {
 fn queries_node_without_known_links_first() {
     let mut cluster = Cluster::with_nodes(100).with_known_links();
     cluster.nodes[33].bus_links = Err(CommandError::NotQueried);
+
     let queried = cluster.poll(true);
-    assert!(queried.len() == 2 && queried.contains(&33), "{queried:?}");
+
+    assert_eq!(queried.len(), 2, "{queried:?}");
+    assert!(queried.contains(&33), "{queried:?}");
 }
 
 #[test]
@@ -206,11 +237,13 @@ fn unreachable_nodes_delay_no_others_and_are_queried_once_reachable() {
         snapshot.query_result = Err(refused.clone());
         snapshot.bus_links = Err(CommandError::Failed(refused.clone()));
     }
+
     let polls = cluster.poll_times(100);
     assert!(
         cluster.polls_by_node(&polls).iter().all(|queried_in| queried_in.len() == 2),
         "all equally often"
     );
+
     for snapshot in &mut cluster.nodes[..2] {
         *snapshot = NodeSnapshot {
             query_result: Ok(()),
@@ -226,15 +259,18 @@ fn queries_node_without_command_or_right_as_often_as_others() {
     let mut cluster = Cluster::with_nodes(8).with_known_links();
     cluster.nodes[0].bus_links = Err(CommandError::Unsupported);
     cluster.nodes[1].bus_links = Err(CommandError::Failed(QueryError::Denied("NOPERM".to_owned())));
+
     assert_eq!(cluster.poll(false), [0; 0]);
     assert_eq!(cluster.poll(true).len(), 8);
 }
 
 #[test]
 fn queries_all_nodes_at_once_on_request_except_in_large_clusters() {
+    // The number of nodes, and how many of them are queried in the first and in the second poll.
     for (nodes, expected) in [(100, [100, 0]), (200, [200, 0]), (201, [2, 2])] {
         let mut cluster = Cluster::with_nodes(nodes);
         cluster.schedule.queries_all_links = true;
+
         assert_eq!([cluster.poll(true), cluster.poll(false)].map(|queried| queried.len()), expected);
     }
 }
@@ -242,11 +278,13 @@ fn queries_all_nodes_at_once_on_request_except_in_large_clusters() {
 #[test]
 fn removes_nodes_that_are_no_longer_known() {
     let mut cluster = Cluster::with_nodes(3).with_known_links();
+
     cluster.schedule.retain(&[target(1)].into());
+
     assert_eq!(cluster.schedule.nodes.keys().collect::<Vec<_>>(), [&target(1)]);
 }
 
-/// The generated document has this number as plain text.
+/// The reference of the ACL rules has `SMALL_CLUSTER_UP_TO` as plain text.
 #[test]
 fn reference_names_the_limit() {
     let reference = include_str!("../../../../docs/reference/redis-acl.md");

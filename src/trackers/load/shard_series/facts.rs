@@ -167,6 +167,7 @@ mod tests {
     #[test]
     fn keeps_three_digits_in_eight_bytes() {
         assert_eq!(size_of::<Point>(), 8);
+
         for digits in 100..1000 {
             for value in [f64::from(digits) / 1e7, f64::from(digits) / 1e3, f64::from(digits) * 1e4] {
                 assert_eq!(store(Some(value)), Some(value));

@@ -145,6 +145,7 @@ mod tests {
     #[test]
     fn stall_joins_only_a_gap_that_it_touches() {
         let mut record = ServiceRecord::default();
+
         record.add_stalls(&StalledOwner {
             owner: "m1".into(),
             slots: SlotSet::default(),
@@ -154,6 +155,7 @@ mod tests {
             // The slow log adds an older stall later.
             long: [100, 40, 103].map(|second| (MonotonicTime(second * 1_000_000), 3.0)).into(),
         });
+
         assert_eq!(Vec::from_iter(record.gaps.iter().map(|gap| gap.seconds)), [3.0, 6.0]);
     }
 }
