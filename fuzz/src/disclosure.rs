@@ -8,9 +8,9 @@ pub const SECRET: &str = "kZ4vQ9secretW7xJ";
 /// The file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// As YAML.
+    /// A file that ends in `.yaml`.
     Yaml,
-    /// As TOML.
+    /// A file that ends in `.toml`.
     Toml,
 }
 
@@ -20,6 +20,7 @@ pub fn hides(text: &str, form: Form, is_secret: fn(&[&str], &str) -> bool) -> bo
     if !text.contains(SECRET) {
         return false;
     }
+
     let tree: Option<Value> = match form {
         Form::Yaml => serde_saphyr::from_str(text).ok(),
         Form::Toml => toml::from_str(text).ok(),
@@ -35,12 +36,17 @@ fn only_secret<'a>(tree: &'a Value, path: &mut Vec<&'a str>, is_secret: fn(&[&st
     match tree {
         Value::String(text) => !text.contains(SECRET) || is_secret(path, text),
         Value::Array(items) => items.iter().all(|item| only_secret(item, path, is_secret)),
-        Value::Object(map) => map.iter().all(|(key, value)| {
-            path.push(key);
-            let only = !key.contains(SECRET) && only_secret(value, path, is_secret);
-            path.pop();
-            only
-        }),
+        Value::Object(map) => {
+            for (key, value) in map {
+                path.push(key);
+                let is_hidden = !key.contains(SECRET) && only_secret(value, path, is_secret);
+                path.pop();
+                if !is_hidden {
+                    return false;
+                }
+            }
+            true
+        }
         _ => true,
     }
 }

@@ -13,6 +13,7 @@ use super::disclosure::{Form, SECRET, hides};
 static PLACE: LazyLock<TempDir> = LazyLock::new(|| {
     let dir = TempDir::with_prefix("rce-fuzz-").expect("a temporary directory");
     let pair = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).expect("a certificate");
+
     fs::write(dir.path().join("server.crt"), pair.cert.pem()).expect("written");
     fs::write(dir.path().join("server.key"), pair.signing_key.serialize_pem()).expect("written");
     dir
@@ -23,13 +24,14 @@ pub fn config(bytes: &[u8]) {
     for form in [Form::Yaml, Form::Toml] {
         let file = write(form, bytes);
         let hidden = std::str::from_utf8(bytes).is_ok_and(|text| hides(text, form, is_secret));
+
         match config::load(&Sources { file: Some(file), ..Sources::default() }) {
             Ok(config) => {
-                consistent(&config);
+                check_consistency(&config);
                 let shown = format!("{config:?}");
                 assert!(!hidden || !shown.contains(SECRET), "shown in {shown}");
             }
-            Err(errors) => told(&errors, hidden),
+            Err(errors) => check_errors(&errors, hidden),
         }
     }
 }
@@ -38,11 +40,13 @@ pub fn config(bytes: &[u8]) {
 pub fn web_config(bytes: &[u8]) {
     let file = write(Form::Yaml, bytes);
     let hidden = std::str::from_utf8(bytes).is_ok_and(|text| hides(text, Form::Yaml, is_web_secret));
+
     let reading = web_config::read(&file);
+
     let shown = format!("{reading:?}");
     assert!(!hidden || !shown.contains(SECRET), "shown in {shown}");
     if let Err(errors) = &reading.outcome {
-        told(errors, hidden);
+        check_errors(errors, hidden);
     }
 }
 
@@ -66,19 +70,23 @@ fn is_web_secret(path: &[&str], _: &str) -> bool {
 }
 
 /// Checks what must hold for every valid configuration.
-fn consistent(config: &Config) {
+fn check_consistency(config: &Config) {
     assert!(config.poll.timeout < config.poll.interval, "{:?}", config.poll);
-    assert!(config.poll.slow_interval >= config.poll.interval && config.poll.concurrency > 0);
+    assert!(config.poll.slow_interval >= config.poll.interval);
+    assert!(config.poll.concurrency > 0);
+
     let names: std::collections::BTreeSet<_> = config.clusters.iter().map(|cluster| &cluster.name).collect();
     assert_eq!(names.len(), config.clusters.len(), "a cluster name occurs twice");
     for cluster in &config.clusters {
-        assert!(!cluster.seeds.is_empty() && !cluster.name.is_empty(), "{cluster:?}");
+        assert!(!cluster.seeds.is_empty(), "{cluster:?}");
+        assert!(!cluster.name.is_empty(), "{cluster:?}");
     }
+
     assert!(!config.web.listen.is_empty());
 }
 
 /// Checks the errors for an invalid file: at least one, each on one line, without secrets.
-fn told(errors: &ConfigErrors, hidden: bool) {
+fn check_errors(errors: &ConfigErrors, hidden: bool) {
     assert!(!errors.0.is_empty(), "rejected without an error");
     for error in &errors.0 {
         let text = error.to_string();

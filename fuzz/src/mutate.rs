@@ -14,16 +14,20 @@ const NUMBERS: [i64; 12] =
 pub fn resp(data: &mut [u8], size: usize, max_size: usize, seed: u32, bytes: Bytes) -> usize {
     let mut random = Dice(u64::from(seed) << 1 | 1);
     let Some(mut reply) = Reply::from_resp(&data[..size]) else { return bytes(data, size, max_size) };
+
     for _ in 0..=random.below(3) {
         let leaves = count(&reply);
         let other = nth(&mut reply, &mut random.below(leaves)).clone();
-        change(nth(&mut reply, &mut random.below(leaves)), &other, &mut random, bytes);
+        let chosen = nth(&mut reply, &mut random.below(leaves));
+        change(chosen, &other, &mut random, bytes);
     }
+
     let mut out = Vec::new();
     reply.write_resp(&mut out);
     if out.len() > max_size || Reply::from_resp(&out).is_none() {
         return bytes(data, size, max_size);
     }
+
     data[..out.len()].copy_from_slice(&out);
     out.len()
 }
@@ -48,6 +52,7 @@ fn changed(text: &[u8], bytes: Bytes) -> Vec<u8> {
     let mut buffer = text.to_vec();
     buffer.resize(text.len() + 64, 0);
     let max_size = buffer.len();
+
     let size = bytes(&mut buffer, text.len(), max_size);
     buffer.truncate(size);
     buffer
@@ -77,6 +82,7 @@ fn nth<'a>(reply: &'a mut Reply, index: &mut usize) -> &'a mut Reply {
     if *index == 0 || !matches!(reply, Reply::Array(_)) {
         return reply;
     }
+
     *index -= 1;
     let Reply::Array(items) = reply else { unreachable!("checked above") };
     for item in items {

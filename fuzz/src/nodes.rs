@@ -23,14 +23,17 @@ pub fn info(bytes: &[u8]) {
     let texts = two(bytes).map(|text| Reply::Bulk(text.to_vec()));
     let as_info = |text: &Reply| with(&["info", "info_commandstats", "info_latencystats"], text);
     let as_cluster_info = |text: &Reply| with(&["cluster_info"], text);
+
     for replies in [texts.each_ref().map(as_info), texts.each_ref().map(as_cluster_info)] {
         let snapshot = read_twice(&replies);
-        let infos = snapshot
-            .info
-            .as_deref()
-            .into_iter()
-            .chain(snapshot.cluster_info.as_ref().map(|snapshot| &snapshot.lines));
-        infos.for_each(in_itself);
+
+        if let Ok(info) = &snapshot.info {
+            check_lookups(info);
+        }
+        if let Ok(cluster_info) = &snapshot.cluster_info {
+            check_lookups(&cluster_info.lines);
+        }
+
         sound(&judged(&replies.map(Poll::of)));
     }
 }
@@ -39,6 +42,7 @@ pub fn info(bytes: &[u8]) {
 pub fn cluster_nodes(bytes: &[u8]) {
     let replies = two(bytes).map(|text| with(&["cluster_nodes"], &Reply::Bulk(text.to_vec())));
     let snapshot = read_twice(&replies);
+
     if let Ok(view) = &snapshot.cluster_nodes {
         assert!(view.own_row().is_some(), "no row with `myself`");
         let rows = &view.table.rows;
@@ -47,26 +51,32 @@ pub fn cluster_nodes(bytes: &[u8]) {
             assert!(slot < 16384, "slot {slot}");
         }
     }
+
     sound(&judged(&replies.map(Poll::of)));
 }
 
 /// Parses the input as all other replies: one RESP map from command names to replies.
 pub fn arrays(bytes: &[u8]) {
     let Some(map) = Reply::from_resp(bytes) else { return };
+
     let mut printed = Vec::new();
     map.write_resp(&mut printed);
     assert_eq!(Reply::from_resp(&printed).as_ref(), Some(&map), "changed by printing and parsing");
+
     let replies =
         node(ADDRESS, map.pairs().chain(required_replies().iter().map(|(command, text)| (*command, text))));
     let snapshot = read_twice(&[replies.clone(), replies.clone()]);
+
     for (slot, _) in &snapshot.slot_key_counts {
         assert!(*slot < 16384, "slot {slot}");
     }
+
     sound(&judged(&[Poll::of(replies.clone()), Poll::of(replies)]));
 }
 
 const ADDRESS: &str = "127.0.0.1:7001";
 
+/// Splits an input into the replies of two polls. Without a separator, both polls get the same reply.
 fn two(bytes: &[u8]) -> [&[u8]; 2] {
     let mut parts = bytes.splitn(2, |byte| *byte == NEXT);
     let first = parts.next().unwrap_or_default();
@@ -88,30 +98,32 @@ fn with(probes: &[&str], reply: &Reply) -> Replies {
 /// Parses both polls and returns the second snapshot. The cached tables of the first must not change the result.
 fn read_twice(replies: &[Replies; 2]) -> NodeSnapshot {
     let mut tables = ParseCache::default();
-    let [_, known] = replies.each_ref().map(|replies| {
-        let snapshot = parse::parse_replies(replies, &mut tables);
-        tables.remove_unused();
-        snapshot
-    });
+    // The cache keeps only what a snapshot still uses.
+    let _first = parse::parse_replies(&replies[0], &mut tables);
+    tables.remove_unused();
+    let known = parse::parse_replies(&replies[1], &mut tables);
+    tables.remove_unused();
     let fresh = parse::parse_replies(&replies[1], &mut ParseCache::default());
+
     assert_eq!(format!("{known:?}"), format!("{fresh:?}"), "cached tables change the result");
-    same(&known.info, &fresh.info);
+    check_same_lines(&known.info, &fresh.info);
     if let (Ok(known), Ok(fresh)) = (&known.cluster_info, &fresh.cluster_info) {
         assert_eq!(known, fresh);
     }
+
     let required = fresh.info.is_ok() && fresh.cluster_info.is_ok() && fresh.cluster_nodes.is_ok();
     assert_eq!(fresh.query_result.is_ok(), required, "{:?}", fresh.query_result);
     fresh
 }
 
-fn same<E>(known: &Result<Arc<Info>, E>, fresh: &Result<Arc<Info>, E>) {
+fn check_same_lines<E>(known: &Result<Arc<Info>, E>, fresh: &Result<Arc<Info>, E>) {
     if let (Ok(known), Ok(fresh)) = (known, fresh) {
         assert!(known.iter().eq(fresh.iter()), "wrong INFO layout");
     }
 }
 
 /// Checks that every key can be looked up, and that the first value counts if a key is repeated.
-fn in_itself(info: &Info) {
+fn check_lookups(info: &Info) {
     let mut seen = std::collections::BTreeMap::new();
     for (key, value) in info.iter() {
         let first = *seen.entry(key).or_insert(value);

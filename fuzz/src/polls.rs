@@ -61,6 +61,7 @@ impl Poll {
                 map.pairs().find(|(name, _)| *name == key::ADDRESS).and_then(|(_, text)| text.text());
             node(address.unwrap_or_default(), map.pairs())
         });
+
         // Unique targets in sorted order, as the poll loop keeps them.
         let nodes: BTreeMap<_, _> = nodes.map(|replies| (replies.target.clone(), replies)).collect();
         Some(Self { after_ms: after.int()?, nodes: nodes.into_values().collect() })
@@ -84,6 +85,7 @@ pub fn node<'a>(address: &str, replies: impl Iterator<Item = (&'a str, &'a Reply
     for (name, reply) in replies {
         map.entry(name).or_insert(reply);
     }
+
     let target = Target::Tcp(address.parse().unwrap_or_else(|_| Address::new(address, 0)));
     let asked = CommandId::ALL
         .into_iter()
@@ -92,11 +94,13 @@ pub fn node<'a>(address: &str, replies: impl Iterator<Item = (&'a str, &'a Reply
         let reply = Arc::new((*map.get(command_id.definition().name)?).clone());
         Some(CommandReply { command: command_id, sent_at: START, duration: TOOK, reply })
     });
+
     let list = |name: &str| map.get(name).and_then(|reply| reply.array()).unwrap_or_default();
     let failure = match map.get(key::FAILURE) {
         Some(Reply::Error { code, text }) => Some(QueryError::from_error_reply(code, text)),
         _ => None,
     };
+
     Replies {
         target,
         queried_at: START,
@@ -121,28 +125,36 @@ fn counts(list: &[Reply]) -> Vec<(u16, Reply)> {
 fn key_count(list: &[Reply]) -> Option<KeyCount> {
     let number = |reply: &Reply| u64::try_from(reply.int()?).ok();
     let (keys, rest) = list.split_first()?;
+
     let counts = counts(rest).into_iter().filter_map(|(slot, keys)| Some((slot, number(&keys)?)));
     let counts: Vec<(u16, u64)> = counts.collect();
-    let of = counts.iter().map(|(slot, _)| (*slot, *slot)).collect();
-    Some(KeyCount { total_keys: number(keys)?, slots: of, keys_by_slot: counts })
+
+    let slots = counts.iter().map(|(slot, _)| (*slot, *slot)).collect();
+    Some(KeyCount { total_keys: number(keys)?, slots, keys_by_slot: counts })
 }
 
 /// Analyzes these polls one after the other and returns the last result.
 pub fn judged(polls: &[Poll]) -> Arc<PollResult> {
     let setup =
         AnalysisSettings { cluster: Arc::from("fuzzed"), interval: INTERVAL, ..AnalysisSettings::default() };
-    let (mut history, mut at, mut last) = (History::default(), START, None);
+    let mut history = History::default();
+    let mut at = START;
+    let mut last = None;
     let mut previous = BTreeMap::new();
+
     for poll in polls {
         at = MonotonicTime(at.0.saturating_add_signed(poll.after_ms.saturating_mul(1000)));
         let mut nodes = poll.nodes.clone();
         for replies in &mut nodes {
             replies.queried_at = at;
-            replies.command_replies.iter_mut().for_each(|answer| answer.sent_at = at);
+            for answer in &mut replies.command_replies {
+                answer.sent_at = at;
+            }
             repeat(replies, &mut previous);
         }
         last = Some(poll_result::analyze(&setup, &nodes, &mut history, at, TOOK));
     }
+
     Arc::new(last.expect("at least one poll"))
 }
 
@@ -166,14 +178,15 @@ pub fn sound(result: &Arc<PollResult>) {
     let text =
         metrics::encode(&[Arc::clone(result)], result.view.polled_at, ExpositionFormat::PrometheusText);
     let samples = Samples::parse(&text).unwrap_or_else(|error| panic!("{error}"));
-    let (mut slots, mut dropped) = (0.0, 0.0);
+
+    let mut slots = 0.0;
+    let mut dropped = 0.0;
     let mut checks: BTreeMap<&str, CheckSeries> = BTreeMap::new();
     for (name, labels, value) in samples.iter() {
         assert!(value.is_finite(), "{name} {labels:?} {value}");
-        assert!(
-            name.starts_with("rediscluster_") && labels["redis_cluster"] == "fuzzed",
-            "{name} {labels:?}"
-        );
+        assert!(name.starts_with("rediscluster_"), "{name} {labels:?}");
+        assert!(labels["redis_cluster"] == "fuzzed", "{name} {labels:?}");
+
         match name {
             "rediscluster_slots_covered" | "rediscluster_slots_uncovered" => slots += value,
             "rediscluster_check_firing" => checks.entry(&labels["check"]).or_default().firing += value,
@@ -183,8 +196,10 @@ pub fn sound(result: &Arc<PollResult>) {
             _ => {}
         }
     }
+
     let known = if result.uncovered.is_some() { SLOT_COUNT } else { 0 };
     assert_eq!(slots, f64::from(known), "slots that are neither covered nor uncovered");
+
     assert_eq!(checks.len(), CHECKS.len(), "a check is missing");
     for (code, series) in checks {
         assert!(series.firing + series.unknown <= 1.0, "{code} is both firing and unknown");
@@ -210,8 +225,10 @@ fn presentable(result: &Arc<PollResult>) {
         result: Some(result),
         now: result.view.polled_at.plus(TOOK).into(),
     };
+
     Page::read_with_any_words(&status::render_cluster_page(&polled));
     Page::read_with_any_words(&status::render_start_page(&[polled], true));
+
     let answers =
         [api::render_clusters(&[polled]), api::render_cluster(&polled), api::render_events(&polled)];
     for answer in answers.into_iter().chain([check_report::render_json(std::iter::once(&**result))]) {
@@ -219,14 +236,12 @@ fn presentable(result: &Arc<PollResult>) {
         let read: serde_json::Value = serde_json::from_str(&text).expect("JSON");
         assert!(read.is_object() || read.is_array(), "{text}");
     }
+
     let text = check_report::render_text(std::iter::once(&**result));
-    for check_result in
-        result.check_results.iter().filter(|check_result| !check_result.state.findings().is_empty())
-    {
-        assert!(
-            text.contains(check_result.check.code),
-            "{} is missing in the report",
-            check_result.check.code
-        );
+    for check_result in &result.check_results {
+        let code = check_result.check.code;
+        if !check_result.state.findings().is_empty() {
+            assert!(text.contains(code), "{code} is missing in the report");
+        }
     }
 }
