@@ -14,7 +14,8 @@ use super::polls::{Poll, judged, node, sound};
 pub const NEXT: u8 = 0;
 
 const INFO: &str = "# Server\r\nredis_version:7.2.6\r\nrun_id:5c6ccd6fe24e7bbc98caf2f7265effcf0e1b1ad7\r\n";
-const CLUSTER_INFO: &str = "cluster_state:ok\r\ncluster_known_nodes:1\r\ncluster_current_epoch:1\r\n";
+const CLUSTER_INFO: &str = "cluster_state:ok\r\ncluster_known_nodes:1\r\ncluster_size:1\r\n\
+    cluster_current_epoch:1\r\ncluster_my_epoch:1\r\n";
 const CLUSTER_NODES: &str =
     "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa 127.0.0.1:7001@17001 myself,master - 0 0 1 connected 0-16383\n";
 
@@ -43,6 +44,8 @@ pub fn cluster_nodes(bytes: &[u8]) {
     let replies = two(bytes).map(|text| with(&["cluster_nodes"], &Reply::Bulk(text.to_vec())));
     let snapshot = read_twice(&replies);
 
+    assert!(snapshot.info.is_ok(), "the healthy INFO is refused");
+    assert!(snapshot.cluster_info.is_ok(), "the healthy CLUSTER INFO is refused");
     if let Ok(view) = &snapshot.cluster_nodes {
         assert!(view.own_row().is_some(), "no row with `myself`");
         let rows = &view.table.rows;
