@@ -15,16 +15,16 @@ pub use queried_settings::QUERIED_SETTINGS;
 pub use replies::{ClassifiedReplies, CommandReply, Replies};
 pub use reply_format::ReplyFormat;
 
-/// The warning about what else the permission for CONFIG GET allows. No ACL rule limits that command to some settings.
+/// The warning that the permission for CONFIG GET also allows reading passwords. No ACL rule limits that command to some settings.
 pub const CONFIG_GET_WARNING: &str =
     "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
 
 /// Whether a node counts as up if the command fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
-    /// If it fails, `rediscluster_node_up` is 0.
+    /// If the command fails, `rediscluster_node_up` is 0.
     Required,
-    /// If it fails, only its data is missing.
+    /// If the command fails, only its data is missing.
     Optional,
 }
 
@@ -51,28 +51,28 @@ pub struct Command {
     pub name: &'static str,
     /// The command with its arguments.
     pub args: &'static [&'static str],
-    /// Whether a node counts as up if it fails.
+    /// Whether a node counts as up if the command fails.
     pub need: Need,
-    /// First server versions that have it. Only for people: it is never compared.
+    /// The first server versions that have the command. The text is only shown to people, and never compared with a server's version.
     pub since: &'static str,
-    /// How often it is sent.
+    /// How often the command is sent.
     pub frequency: Frequency,
     /// Expected format of the reply.
     pub reply_format: ReplyFormat,
-    /// ACL rule that permits it: `+command` or `+command|subcommand`.
+    /// ACL rule that permits the command: `+command` or `+command|subcommand`.
     pub acl_rule: &'static str,
-    /// What is missing if the ACL user may not run it. Contains all checks that then have no result.
+    /// What is missing if the ACL user may not run the command. The text names all checks that then have no result.
     pub if_denied: &'static str,
 }
 
 impl Command {
-    /// Name of its file in a capture, without extension.
+    /// Name of the command's file in a capture, without extension.
     pub fn file_stem(&self) -> String {
         self.args.iter().take(3).copied().collect::<Vec<_>>().join("_")
     }
 }
 
-/// Unless its row differs, a command is optional, all servers have it, and its reply is an array.
+/// The defaults for the rows of the table: a command is optional, all servers have it, and its reply is an array.
 const DEFAULTS: Command = Command {
     name: "",
     args: &[],
@@ -279,7 +279,7 @@ pub static COMMANDS: [Command; 22] = [
         name: "acl_users",
         args: &["ACL", "USERS"],
         frequency: Frequency::SlowInterval,
-        // The recommended ACL rules do not contain `+acl|users`: it is for those who want the comparison.
+        // The recommended ACL rules do not contain `+acl|users`. Add that rule to have the users of the nodes compared.
         acl_rule: "",
         if_denied: "nodes_differ does not compare the names of users",
         ..DEFAULTS

@@ -308,7 +308,7 @@ impl Parser<'_> {
             return Err(self.replies.error.clone().map_or(CommandError::NotQueried, CommandError::Failed));
         };
         match &*found.reply {
-            // This is the normal reply of a server without the command, in every poll: no text is created for it.
+            // A server without the command sends this error in every poll, so it is recognised first, without allocating an error text.
             _ if is_unsupported(found) => Err(CommandError::Unsupported),
             Reply::Error { code, text } => {
                 Err(CommandError::Failed(QueryError::from_error_reply(code, text)))
@@ -392,7 +392,6 @@ fn find_query_error(
     Some(server_kind::explain_error(error, snapshot))
 }
 
-/// Commands with the reply `NOPERM`.
 fn list_denied_commands(replies: &Replies) -> Vec<DeniedCommand> {
     let denied = replies.command_replies.iter().filter_map(|denied| match &*denied.reply {
         Reply::Error { code, text } if code == "NOPERM" && !is_unsupported(denied) => {

@@ -66,7 +66,7 @@ pub const QUERIED_SETTINGS: [&str; 60] = [
     "tls-cluster",
 ];
 
-/// The command for all of them.
+/// `CONFIG GET` followed by the names of all queried settings.
 pub(super) const CONFIG_GET: [&str; QUERIED_SETTINGS.len() + 2] = {
     let mut args = [""; QUERIED_SETTINGS.len() + 2];
     args[0] = "CONFIG";

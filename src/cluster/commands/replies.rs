@@ -15,9 +15,9 @@ use crate::model::time::MonotonicTime;
 pub struct CommandReply {
     /// The command.
     pub command: CommandId,
-    /// When its pipeline was sent. Commands that are not sent in every poll keep the time of their last reply.
+    /// When the pipeline with the command was sent. Commands that are not sent in every poll keep the time of their last reply.
     pub sent_at: MonotonicTime,
-    /// Time until the last reply of that pipeline.
+    /// Time until the last reply of the pipeline with the command.
     pub duration: Duration,
     /// The reply; it can be an error reply.
     pub reply: Arc<Reply>,
@@ -95,7 +95,6 @@ impl Replies {
 /// Replies together with the cause of their error. [`Replies`] has no field for it, because other code builds it with a literal.
 #[derive(Clone, Debug)]
 pub struct ClassifiedReplies {
-    /// The replies.
     pub replies: Replies,
     /// Why the query failed; `None` if it succeeded, or if an old capture has only the text of the error.
     pub error_cause: Option<ErrorCause>,

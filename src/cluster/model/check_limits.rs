@@ -26,7 +26,7 @@ pub struct Expect {
     /// Least successful requests per second of the whole cluster.
     #[serde(deserialize_with = "units::count")]
     pub requests_per_second: Option<u32>,
-    /// The same for every shard that owns slots.
+    /// Least successful requests per second of each shard that owns slots.
     #[serde(deserialize_with = "units::count")]
     pub requests_per_second_per_shard: Option<u32>,
 }
@@ -47,10 +47,10 @@ pub struct Limits {
     /// for some milliseconds.
     #[serde(deserialize_with = "units::count")]
     pub split_brain_polls: u32,
-    /// `failover_stalled`: how long a promotion may take, as a multiple of the node timeout …
+    /// `failover_stalled`: how long a promotion may take, as a multiple of the node timeout. `failover_grace_seconds` is added.
     #[serde(deserialize_with = "units::number")]
     pub failover_timeout_factor: f64,
-    /// `failover_stalled`: … plus these seconds.
+    /// `failover_stalled`: seconds that a promotion may take in addition to `failover_timeout_factor` times the node timeout.
     #[serde(deserialize_with = "units::seconds")]
     pub failover_grace_seconds: f64,
     /// `replication_lag`: bytes that a replica may be behind.
@@ -78,7 +78,7 @@ pub struct Limits {
     /// `node_slow`, `node_stalled`: time to the first reply on an open connection, and the shortest single stall that is reported.
     #[serde(deserialize_with = "units::seconds")]
     pub node_response_seconds: f64,
-    /// `node_slow`: response time from which the evidence marks it as critical.
+    /// `node_slow`: response time from which the evidence marks the finding as critical.
     #[serde(deserialize_with = "units::seconds")]
     pub node_response_critical_seconds: f64,
     /// `node_slow`, `shard_overloaded`: by how much a reply must exceed the node's usual time to be slow.
@@ -137,7 +137,7 @@ pub struct Limits {
     /// `migration_unsafe`: share of the target's free memory that the migration may still need.
     #[serde(deserialize_with = "units::number")]
     pub migration_incoming_ratio: f64,
-    /// `orphaned_keys`: consecutive key counts that must find them.
+    /// `orphaned_keys`: consecutive key counts that must find the orphaned keys.
     #[serde(deserialize_with = "units::count")]
     pub orphaned_keys_confirmations: u32,
     /// `redirect_storm`: MOVED and ASK replies of one node.
@@ -149,13 +149,13 @@ pub struct Limits {
     /// `requests_failing`: share of the calls of one command that must fail.
     #[serde(deserialize_with = "units::number")]
     pub failed_command_ratio: f64,
-    /// `commands_refused`: share of a primary's requests that must fail …
+    /// `commands_refused`: share of a primary's requests that must fail. The condition of `fallen_requests_ratio` must hold, too.
     #[serde(deserialize_with = "units::number")]
     pub failed_requests_critical_ratio: f64,
-    /// `commands_refused`: … while at most this share of its usual requests succeeds.
+    /// `commands_refused`: at most this share of a primary's usual requests may still succeed for the check to fire.
     #[serde(deserialize_with = "units::number")]
     pub fallen_requests_ratio: f64,
-    /// `requests_failing`, `client_errors`: errors of one node below which no share counts.
+    /// `requests_failing`, `client_errors`: errors per second of one node below which the share of failures is ignored.
     #[serde(deserialize_with = "units::number")]
     pub errors_per_second: f64,
     /// `requests_failing`, `client_errors`: codes of errors that applications expect.
@@ -181,7 +181,7 @@ pub struct Limits {
     /// `gossip_rate_high`: bus messages of one node, without those published by applications.
     #[serde(deserialize_with = "units::number")]
     pub gossip_messages_per_second: f64,
-    /// `gossip_rate_high`: rate from which the evidence marks it as critical.
+    /// `gossip_rate_high`: rate from which the evidence marks the finding as critical.
     #[serde(deserialize_with = "units::number")]
     pub gossip_messages_critical_per_second: f64,
     /// `gossip_rate_high`: bytes that one node may send over the bus for `PUBLISH`.
@@ -191,7 +191,7 @@ pub struct Limits {
     /// `slots_imbalanced`: slots of the largest primary divided by the mean, minus 1.
     #[serde(deserialize_with = "units::number")]
     pub slots_imbalance_ratio: f64,
-    /// `load_imbalanced`: the same for memory, keys or commands.
+    /// `load_imbalanced`: memory, keys or commands of the primary that has most, divided by the mean, minus 1.
     #[serde(deserialize_with = "units::number")]
     pub load_imbalance_ratio: f64,
     /// `config_risky`: how many seconds of the shard's writes the backlog should hold.

@@ -53,7 +53,7 @@ impl ChildProcess {
         })
     }
 
-    /// The words that follow "it is" or "it was".
+    /// Describes what the child process does, as the words after "it is" or "it was".
     pub fn describe(self) -> &'static str {
         match self {
             Self::Save => "saving its keys",

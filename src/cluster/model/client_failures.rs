@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::gap_reason::{ByReason, GapReason};
 use super::slots::{SLOT_COUNT, SlotSet};
 
-/// An estimate with its limits.
+/// An estimate with its lower and upper limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Limited {
     pub least: f64,
@@ -21,9 +21,9 @@ pub struct Outage {
     pub slots: u32,
     #[serde(skip)]
     pub slots_by_reason: ByReason<u32>,
-    /// The requests per second that their nodes got before the fault. No server counts them now.
+    /// The requests per second that the owners of these slots got before the fault. No server counts these requests during the outage.
     pub(crate) rate: f64,
-    /// By how much `rate` may be too high. The next field is by how much it may be too low.
+    /// By how much `rate` may be too high. `above` is by how much `rate` may be too low.
     #[serde(default)]
     below: f64,
     #[serde(default)]
@@ -51,9 +51,10 @@ impl Outage {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct BriefGaps {
     pub slots: u32,
-    /// The length of the longest gap. It and `unserved` are negative if missed polls have stood for more time than a stall took.
+    /// The length of the longest gap. This field and `unserved` are negative as a correction: missed polls have already been counted
+    /// for more time than the stall took.
     pub seconds: f64,
-    /// Slots times seconds.
+    /// For each reason, the number of unserved slots multiplied by the seconds for which they were not served.
     pub unserved: ByReason<f64>,
 }
 
@@ -78,7 +79,7 @@ impl Shards {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct FailedRequests {
     pub rate: f64,
-    /// The part of `rate` with which replicas refuse reads during a restart.
+    /// The part of `rate` that consists of reads which replicas refuse during a restart.
     #[serde(default)]
     pub passing_rate: f64,
     /// The errors that servers have counted.
@@ -86,7 +87,7 @@ pub struct FailedRequests {
     /// The errors in `counted` that may belong to the same request as another error.
     #[serde(default)]
     pub repeats: f64,
-    /// The requests that hang or do not arrive, by comparison with the rate before the fault.
+    /// The requests that hang or do not arrive, estimated by comparison with the rate before the fault.
     pub missing: f64,
     /// The lower limit of `missing`.
     #[serde(default)]
@@ -101,7 +102,8 @@ pub struct FailedRequests {
 }
 
 impl FailedRequests {
-    /// Adds errors per second. At least the share `distinct` of them are different requests.
+    /// Adds errors that occurred at `rate` per second for `seconds`. At least the share `distinct` of these errors belong to
+    /// different requests.
     pub fn add_counted(&mut self, rate: f64, seconds: f64, distinct: f64) {
         self.rate += rate;
         self.counted += rate * seconds;
@@ -134,18 +136,19 @@ pub struct Timeouts {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClientFailures {
     pub down: Outage,
-    /// The slots of owners that only the exporter misses so far, and the reads of replicas that are down.
+    /// The slots whose owners do not reply to the exporter, while nothing else confirms an outage. It also has the reads of replicas
+    /// that are down.
     pub silent: Outage,
     pub failed: FailedRequests,
     /// Requests per second that succeed.
     pub successful: f64,
     /// Whether no owner serves any command.
     pub is_total: bool,
-    /// Whether requests fail whose number nothing shows, such as those of clients that cannot connect.
+    /// Whether requests fail that cannot be counted, such as the requests of clients that cannot connect.
     pub is_uncounted: bool,
     #[serde(default)]
     pub timeouts: Timeouts,
-    /// Whether more than chance or a late reply explains the failures.
+    /// Whether the failures are confirmed, so that neither chance nor a late reply to the exporter explains them.
     pub is_confirmed: bool,
     /// The commands per second of all nodes before the fault, or now if there is none.
     #[serde(default)]
@@ -153,7 +156,7 @@ pub struct ClientFailures {
     /// The part of `wanted` on which the estimates rest.
     #[serde(default)]
     pub assumed: f64,
-    /// Whether many of these commands may be parts of scripts or transactions.
+    /// Whether many of the commands in `wanted` may be parts of scripts or transactions.
     #[serde(default)]
     pub has_scripts: bool,
     /// The shards of the silent owners.
@@ -171,7 +174,7 @@ pub struct ClientFailures {
 }
 
 impl ClientFailures {
-    /// The same poll without its failures. Nothing rules out its timeouts, so they stay.
+    /// Returns a copy in which nothing fails. Only `timeouts` is kept, because nothing rules out that requests have timed out.
     pub fn without_failures(self) -> Self {
         Self { timeouts: self.timeouts, ..Self::default() }
     }
@@ -185,12 +188,12 @@ impl ClientFailures {
         self.is_ongoing() || self.failed.rate > 0.0
     }
 
-    /// Whether nothing fails but reads on replicas during a restart.
+    /// Whether the only failures are reads that replicas refuse during a restart.
     pub fn is_passing(&self) -> bool {
         !self.is_ongoing() && self.failed.passing_rate >= 0.99 * self.failed.rate
     }
 
-    /// Whether a later poll must show what these failures mean.
+    /// Whether the failures are not confirmed yet, so that a later poll must decide whether clients were affected.
     pub fn is_in_doubt(&self) -> bool {
         !self.is_confirmed && (self.is_harmful() || self.silent.slots > 0)
     }

@@ -7,17 +7,16 @@ use serde::{Deserialize, Serialize};
 /// The keys `owner` and `environment` of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterLabels {
-    /// The team that gets its alerts.
+    /// The team that gets the alerts of the cluster.
     pub owner: Option<Arc<str>>,
-    /// The environment of the cluster, such as `production`.
     pub environment: Option<Arc<str>>,
 }
 
 impl ClusterLabels {
-    /// Their names in the configuration, in JSON and in URLs.
+    /// The names of the two labels in the configuration, in JSON and in URLs.
     pub const KEYS: [&str; 2] = ["owner", "environment"];
 
-    /// Their names in metrics and alerts.
+    /// The names of the two labels in metrics and alerts.
     pub const NAMES: [&str; 2] = ["redis_owner", "redis_environment"];
 
     /// The values, in the order of [`Self::KEYS`].

@@ -35,7 +35,8 @@ impl PartialOrd for NodeId {
 impl NodeId {
     /// Parses 40 lower- or upper-case hexadecimal digits.
     pub fn parse(text: &[u8]) -> Option<Self> {
-        // A table has a thousand random ids, in which the processor cannot predict a branch for letters.
+        // Converts a digit without a branch. A node table has up to a thousand random ids, so the processor could not predict a
+        // branch between digits and letters.
         let digit = |c: u8| (c & 15) + 9 * (c >> 6);
         let text: &[u8; 40] = text.try_into().ok()?;
         let is_valid = text.iter().fold(true, |is_valid, c| is_valid & c.is_ascii_hexdigit());
@@ -93,7 +94,7 @@ impl Role {
 pub enum FailureFlag {
     /// Neither flag.
     NotFlagged,
-    /// `fail?` (PFAIL): the reporting node got no reply from it within the node timeout.
+    /// `fail?` (PFAIL): the reporting node got no reply from the flagged node within the node timeout.
     Pfail,
     /// `fail` (FAIL): a majority of the voting primaries agreed.
     Fail,
@@ -178,7 +179,7 @@ pub struct OpenSlot {
     pub peer: NodeId,
 }
 
-/// The bus link to a peer whose times show that it may not work, whatever the flags are. The times are by the server's clock.
+/// A bus link whose ping and pong times suggest that it does not work, even if the peer has no flag. The times are by the server's clock.
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub struct DoubtfulLink {
@@ -191,7 +192,7 @@ pub struct DoubtfulLink {
 }
 
 impl DoubtfulLink {
-    /// Seconds by which a ping must be in the past, or a pong in the future.
+    /// Seconds by which a ping must be in the past, or a pong in the future, for the link to be doubtful.
     pub(crate) const TOLERANCE: f64 = 5.0;
 }
 

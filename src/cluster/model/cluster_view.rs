@@ -62,7 +62,7 @@ pub const DEFAULT_NODE_TIMEOUT: f64 = 15.0;
 pub struct ClusterView {
     /// When the poll began.
     pub polled_at: MonotonicTime,
-    /// The exporter's wall clock at that time.
+    /// The exporter's wall clock when the poll began.
     pub wall_clock: WallClock,
     /// Duration of the poll.
     pub duration: Duration,
@@ -87,9 +87,9 @@ pub struct ClusterView {
     pub query_errors: Vec<QueryError>,
     /// Highest `cluster_current_epoch` of all nodes; the last known one while no node reports it.
     pub current_epoch: Option<u64>,
-    /// What holds for the servers of the cluster, by their service.
+    /// The facts about the service that runs the cluster, such as whether its nodes gossip.
     pub facts: ServiceFacts,
-    /// The signs of each member, by its index.
+    /// For each member, by its index, the signs that it does not serve its clients.
     #[doc(hidden)]
     pub signs: Vec<ServiceSigns>,
     /// The times in which the exporter did not run while it waited for replies.
@@ -121,7 +121,7 @@ pub struct ClusterView {
     pub watched_keys: Vec<WatchedKey>,
     /// The ids, ascending, with their indices in `members`.
     by_id: Vec<(NodeId, usize)>,
-    /// Indices into `members` of nodes that have a primary, ascending by its id.
+    /// The replicating members as pairs of the id of their primary and their own index in `members`, ascending by that id.
     by_primary: Vec<(NodeId, usize)>,
     rows: peer_rows::RowIndex,
     pub(crate) cache: cache::ViewCache,
@@ -132,9 +132,9 @@ pub struct ClusterView {
 pub struct FailedSeed {
     /// Where the exporter connected.
     pub target: Target,
-    /// Why it failed.
+    /// Why the query failed.
     pub error: QueryError,
-    /// The cause of that error.
+    /// The cause of `error`.
     #[doc(hidden)]
     pub cause: ErrorCause,
 }
@@ -230,7 +230,7 @@ impl ClusterView {
         successors
     }
 
-    /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.
+    /// The `slaveN` line about a replica in the INFO of its primary, found by the replica's announced address.
     #[doc(hidden)]
     pub fn connection_at_primary(&self, replica: &Member) -> Option<&ConnectedReplica> {
         let address = replica.announced_address.as_ref()?;
@@ -378,7 +378,7 @@ impl ClusterView {
     }
 }
 
-/// Whether a replica has the new address of its primary in its node table, but still calls another one.
+/// Whether a replica has the new address of its primary in its node table, but still connects to another address for replication.
 pub fn calls_old_address(view: &ClusterView, replica: &Member, primary: &Member) -> bool {
     let row = replica
         .row_of(primary.id)

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// What a command is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CommandKind {
     /// A request that runs a script or function.
@@ -19,7 +18,7 @@ pub enum CommandKind {
     Request,
     /// `AUTH` or `HELLO`.
     Login,
-    /// No request: see the module's description.
+    /// A command that sets up a connection, replicates, copies keys, monitors or administers a server.
     Overhead,
 }
 
@@ -30,7 +29,7 @@ const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command co
     hotkeys info lastsave latency lolwut memory migrate module monitor ping psync quit readonly readwrite replconf replicaof \
     reset restore restore-asking role save select sflush shutdown slaveof slowlog sync time trimslots";
 
-/// Subcommands that differ from their command. Cluster clients cannot work without the map of slots.
+/// Subcommands that count as requests although their command does not. Cluster clients cannot work without the map of slots.
 const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";
 const OVERHEAD_SUBCOMMANDS: &str = "function|dump function|kill function|list function|stats script|kill";
 
@@ -113,7 +112,7 @@ impl CommandName {
         self.0.is_replicated && self.is_request()
     }
 
-    /// Whether it is a request that a script can call.
+    /// Whether the command is a request that a script can call.
     pub fn is_callable_in_scripts(&self) -> bool {
         self.0.kind == CommandKind::Request && self.0.is_allowed_in_scripts
     }
@@ -132,7 +131,6 @@ impl Deref for CommandName {
     }
 }
 
-/// Stores the text.
 impl Serialize for CommandName {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.serialize_str(self)
@@ -168,7 +166,6 @@ fn remove_subcommand(name: &str) -> &str {
     name.split_once('|').map_or(name, |(command, _)| command)
 }
 
-/// Whether a name is one of the words of a list.
 fn is_listed(list: &str, name: &str) -> bool {
     let is_edge = |index: Option<usize>| {
         matches!(index.and_then(|index| list.as_bytes().get(index)), None | Some(b' '))

@@ -29,8 +29,8 @@ pub fn quote_free_text(name: &str) -> Cow<'_, str> {
     Cow::Owned(format!("\"{}\"", name.replace(['"', '“', '”'], "'")))
 }
 
-/// Writes these characters as escapes in a text that is JSON, so that its values stay the same. `serde_json` escapes only those below
-/// the space.
+/// Replaces misleading characters in a JSON text with `\u` escapes, which leaves its values unchanged. `serde_json` escapes only the
+/// control characters below U+0020.
 pub fn escape_in_json(json: &str) -> String {
     let mut escaped = String::with_capacity(json.len());
     for c in json.chars() {

@@ -33,7 +33,8 @@ const SERVER_ERROR_CODES: [&str; 29] = [
     "WRONGTYPE",
 ];
 
-/// The codes with which a request can fail or be redirected, sorted. The others answer administration, or are expected.
+/// The codes with which a request can fail or be redirected, sorted. The other codes are replies to administrative commands, or are
+/// expected.
 #[rustfmt::skip]
 pub const CODES_OF_REQUESTS: [&str; 20] = [
     "ASK", "BUSY", "CLUSTERDOWN", "CROSSSLOT", "ERR", "LOADING", "MASTERDOWN", "MISCONF", MOVED, NOAUTH, "NOGROUP", NOPERM,
@@ -71,7 +72,7 @@ pub const WRONGPASS: &str = "WRONGPASS";
 /// Stands for all codes that are not the servers' own. These may contain data of users.
 pub const OTHER: &str = "other";
 
-/// Returns a code as it may be shown.
+/// Returns the code if the servers use it themselves, and else `other`, because codes of scripts may contain data of users.
 pub fn to_public_code(code: &str) -> &'static str {
     SERVER_ERROR_CODES.binary_search(&code).map_or(OTHER, |index| SERVER_ERROR_CODES[index])
 }

@@ -22,7 +22,8 @@ use restart::Restart;
 use setting_event::SettingEvent;
 use stall::{Stall, StallCause};
 
-/// Seconds around a failover, a reshard or a change of a setting in which its nodes report their parts of it.
+/// The nodes of a failover, a reshard or a changed setting may report it in different polls. Events within this many seconds of each
+/// other belong together.
 pub const REPORTING_SECONDS: f64 = 15.0;
 
 /// An event, and when it was seen.
@@ -43,7 +44,7 @@ pub enum Event {
     TrafficReturned {
         /// Label of the new primary.
         node: Arc<str>,
-        /// Its id.
+        /// Id of the new primary.
         id: NodeId,
         /// Seconds from the poll that showed the failover to the one that showed the commands.
         seconds: f64,
@@ -56,7 +57,7 @@ pub enum Event {
         severity: Severity,
         /// What the finding is about.
         subject: Subject,
-        /// Summary when it was first seen.
+        /// Summary of the finding when it was first seen.
         summary: String,
     },
     /// A finding of the previous poll is gone.
@@ -69,18 +70,18 @@ pub enum Event {
         subject: Subject,
         /// When the finding was opened.
         since: MonotonicTime,
-        /// Why it is gone.
+        /// Why the finding is gone.
         reason: CloseReason,
     },
     /// FLUSHALL or FLUSHDB removed keys from a primary.
     KeysFlushed {
         /// Label of the primary.
         node: Arc<str>,
-        /// Its id.
+        /// Id of the primary.
         id: NodeId,
         /// The command.
         command: FlushCommand,
-        /// Number of keys in the last poll before it.
+        /// Number of keys in the last poll before the flush.
         keys: u64,
     },
     /// A primary has evicted a large share of its keys at once.
@@ -92,7 +93,7 @@ pub enum Event {
     /// A node was blocked.
     #[doc(hidden)]
     NodeStalled(Stall),
-    /// A node is another process than at its previous reply.
+    /// The server of a node was restarted since its previous reply.
     #[doc(hidden)]
     NodeRestarted(Restart),
 }
@@ -119,7 +120,7 @@ impl Event {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CloseReason {
-    /// The check ran and no longer finds it.
+    /// The check ran and no longer finds the problem.
     Clear,
     /// The check has no result any more.
     Unknown,
@@ -253,7 +254,7 @@ pub enum TopologyChange {
     Left,
     /// The node announces another address than before.
     AddressChanged {
-        /// Its previous label.
+        /// The node's previous label.
         before: Arc<str>,
     },
     /// A primary became a replica, or a replica a primary.
@@ -263,9 +264,9 @@ pub enum TopologyChange {
     },
     /// The node reports that it owns other slots than before.
     SlotsMoved {
-        /// Number of slots that it did not own before.
+        /// Number of slots that the node did not own before.
         gained: u32,
-        /// Number of slots that it does not own any more.
+        /// Number of slots that the node does not own any more.
         lost: u32,
     },
     /// The seeds lead to another cluster, to which this node belongs.
@@ -306,7 +307,7 @@ impl TopologyChange {
 pub struct NodeChange {
     /// Label of the node.
     pub node: Arc<str>,
-    /// Its id.
+    /// Id of the node.
     pub id: NodeId,
     /// What changed.
     pub change: TopologyChange,

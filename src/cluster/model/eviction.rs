@@ -28,7 +28,8 @@ impl Eviction {
         info.text("maxmemory_policy").map(Self::parse)
     }
 
-    /// The share of these keys that can be evicted. That is also about their share of the memory.
+    /// The share of a node's keys that this policy can evict, from the number of all keys and of those with a TTL. It is also about
+    /// their share of the memory.
     pub(crate) fn measure_share(self, (keys, with_ttl): (u64, u64)) -> f64 {
         match self {
             Self::NoKeys => 0.0,

@@ -104,30 +104,32 @@ pub struct Finding {
     /// One short sentence with the node and the figure. The summary begins with it.
     #[doc(hidden)]
     pub headline: String,
-    /// How bad it is, compared with the other findings of its check: more is worse. It is 0 if the check has no such measure.
+    /// How bad the finding is, compared with the other findings of its check: more is worse. The value is 0 if the check has no such
+    /// measure.
     #[doc(hidden)]
     pub magnitude: f64,
-    /// What it costs clients now; only findings about slots have it.
+    /// What the problem costs clients now; only findings about slots have an impact.
     pub impact: Option<Impact>,
     /// Observed values by name, in a fixed order.
     pub evidence: Vec<(&'static str, EvidenceValue)>,
-    /// The situation that it describes: the section of the check's runbook with the steps. Empty if the runbook has the same
+    /// The situation that the finding describes: the section of the check's runbook with the steps. Empty if the runbook has the same
     /// steps for all findings.
     pub situation: &'static str,
     /// What the steps of the runbook name: nodes by role, and values.
     pub placeholders: Vec<(&'static str, Placeholder)>,
-    /// Whether the keys of its shard may exist in one place only. Until that is resolved, other findings lack the
-    /// steps that can delete that copy.
+    /// Whether the keys of the finding's shard may exist in one place only. Until that is resolved, other findings lack the steps
+    /// that can delete that copy.
     pub guards_last_copy: bool,
     /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this check.
     /// The steps of that cause are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the alert of
     /// the cause is due.
     pub caused_by: Option<&'static str>,
-    /// A finding in any shard whose steps also repair this one. While it is open, this one is its consequence, and shows no steps
-    /// that would compete with those. Unlike `caused_by`, it holds back no alert.
+    /// Another finding, in any shard, whose steps also repair this finding. While the other finding is open, this finding counts as
+    /// its consequence and shows no competing steps. Unlike `caused_by`, this field holds back no alert.
     #[doc(hidden)]
     pub repaired_by: Option<OtherFinding>,
-    /// How its value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm it.
+    /// How the measured value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm the
+    /// finding.
     #[doc(hidden)]
     pub fluctuation: Option<Fluctuation>,
     /// Whether the finding reports nothing but planned work.
@@ -140,7 +142,7 @@ pub struct Finding {
     /// problem, and is no new problem itself.
     #[doc(hidden)]
     pub over_since: Option<MonotonicTime>,
-    /// The name of the problem, if the name that its check has for it is too general.
+    /// The name of the problem, if the name that the check gives to its findings is too general.
     #[doc(hidden)]
     pub title: Option<&'static str>,
     /// If the finding only reports a consequence of a node's failure: the label of that node, and the time of the consequence.
@@ -152,7 +154,7 @@ pub struct Finding {
     /// Whether the finding has the summary and the steps of its group.
     #[doc(hidden)]
     pub carries_group: bool,
-    /// The numbers of its nodes that rose when it opened, the largest rise first.
+    /// The statistics of the finding's nodes that rose when the finding opened, the largest rise first.
     #[doc(hidden)]
     pub changes: Vec<Change>,
     /// Whether the summary states that no cause is known. The first of the `changes` is then added to it.
@@ -163,7 +165,6 @@ pub struct Finding {
 /// Describes a finding of another check, which may or may not be open.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OtherFinding {
-    /// The code of its check.
     pub check: &'static str,
     /// The label of a node in its subject; `None` if any finding of the check fits.
     pub node: Option<Arc<str>>,
@@ -179,12 +180,12 @@ impl OtherFinding {
 /// Whether a finding reports nothing but planned work, for which nobody needs a notification.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Planning {
-    /// It reports a problem, or may do so.
+    /// The finding reports a problem, or may do so.
     #[default]
     Unplanned,
-    /// One of the next polls decides that. Until then its alert neither begins nor changes.
+    /// One of the next polls decides whether the work is planned. Until then the finding's alert neither begins nor changes.
     Undecided,
-    /// It reports only work that is confirmed as planned.
+    /// The finding reports only work that is confirmed as planned.
     Planned,
 }
 
@@ -194,14 +195,14 @@ impl Finding {
         Self { subject, ..Self::default() }.with_headline(headline)
     }
 
-    /// Sets how bad it is. All findings of a check use the same unit.
+    /// Sets how bad the finding is. All findings of a check use the same unit.
     #[must_use]
     #[doc(hidden)]
     pub fn with_magnitude(self, magnitude: f64) -> Self {
         Self { magnitude, ..self }
     }
 
-    /// Sets what it costs clients now.
+    /// Sets what the problem costs clients now.
     #[must_use]
     pub fn with_impact(mut self, impact: Impact) -> Self {
         self.impact = Some(impact);
@@ -240,14 +241,14 @@ impl Finding {
         self.with_evidence(name, EvidenceValue::map(entries))
     }
 
-    /// Marks it as a finding about a fluctuating value, which several polls must confirm.
+    /// Marks the finding as one about a fluctuating value, which several polls must confirm.
     #[must_use]
     #[doc(hidden)]
     pub fn with_fluctuation(self, fluctuation: impl Into<Option<Fluctuation>>) -> Self {
         Self { fluctuation: fluctuation.into(), ..self }
     }
 
-    /// States that the steps of another check repair it, too. With a node, only a finding about that node counts.
+    /// States that the steps of another check repair this finding, too. With a node, only a finding about that node counts.
     #[must_use]
     #[doc(hidden)]
     pub fn with_repair_by(self, check: &'static str, node: Option<&Member>) -> Self {
@@ -300,7 +301,8 @@ impl Finding {
         }
     }
 
-    /// Makes these findings one problem, which the first of them carries. Its own summary becomes evidence.
+    /// Joins these findings into one problem. The first finding gets the headline and the details of the whole group, and its former
+    /// summary becomes evidence.
     #[doc(hidden)]
     pub fn join(
         findings: Vec<&mut Self>,
@@ -324,13 +326,13 @@ impl Finding {
         }
     }
 
-    /// The members in its subject.
+    /// The members in the subject of the finding.
     #[doc(hidden)]
     pub fn list_members<'a>(&self, view: &'a ClusterView) -> impl Iterator<Item = &'a Member> {
         self.subject.nodes.iter().filter_map(|label| view.member_by_label(label))
     }
 
-    /// States that the keys of its shard may exist in one place only.
+    /// States that the keys of the finding's shard may exist in one place only.
     #[must_use]
     pub fn guarding_last_copy(mut self) -> Self {
         self.guards_last_copy = true;
@@ -375,7 +377,8 @@ impl Subject {
         Self { slots: Some(slots), ..Self::nodes(nodes) }
     }
 
-    /// The one shard that is affected: its own, else that of all its nodes. `None` if there are several, or none.
+    /// The one shard that is affected: the shard of the subject, else the shard that all its nodes are in. `None` if there are
+    /// several shards, or none.
     pub fn shard_in<'a>(&'a self, view: &'a ClusterView) -> Option<&'a str> {
         if let Some(shard) = &self.shard {
             return Some(shard);
@@ -403,7 +406,7 @@ impl fmt::Display for Subject {
     }
 }
 
-/// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
+/// The evidence that people are shown. Empty lists and empty texts are left out; only the JSON has them.
 pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = (&'static str, &EvidenceValue)> {
     let shown = finding.evidence.iter().filter(|(_, value)| !value.to_string().is_empty());
     shown.map(|(key, value)| (name_evidence(key), value))

@@ -17,7 +17,7 @@ pub struct Hosts<'a> {
     facts: &'a ServiceFacts,
     /// The configured `host_memory_bytes`.
     configured_memory: Option<u64>,
-    /// Ascending by name.
+    /// The hosts, ascending by name.
     pub all: Vec<Host<'a>>,
 }
 
@@ -25,11 +25,11 @@ pub struct Hosts<'a> {
 pub struct Host<'a> {
     /// The address; `localhost` for all loopback addresses. The label of the node if it announces none.
     pub name: &'a str,
-    /// The nodes.
     pub nodes: Vec<Node<'a>>,
     /// Whether all nodes with this address certainly run on the same machine.
     pub is_machine: bool,
-    /// See [`Hosts::host_memory`]; only if all nodes run on the same machine.
+    /// The resident memory and the usable memory of the machine, as in [`Hosts::host_memory`]; `None` unless all nodes run on the
+    /// same machine.
     memory: Option<(u64, u64)>,
     /// The sum of `maxmemory`; `None` if a node has no limit.
     maxmemory: Option<u64>,
@@ -101,7 +101,7 @@ impl<'a> Hosts<'a> {
         Some((maxmemory as f64 / self.facts.maxmemory_ratio?) as u64).filter(|memory| *memory > 0)
     }
 
-    /// Resident memory on the machine of a member, and the memory that may be used there, both in bytes. Only its own memory
+    /// Resident memory on the machine of a member, and the memory that may be used there, both in bytes. Only the member's own memory
     /// counts unless the other nodes of its host certainly share the machine.
     pub fn host_memory(&self, member: &Member) -> Option<(u64, u64)> {
         let host = self.host(member)?;

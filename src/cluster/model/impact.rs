@@ -49,7 +49,7 @@ pub struct CommandShare {
 /// What a fault costs clients now.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Impact {
-    /// How clients notice it.
+    /// How clients notice the fault.
     pub effect: Effect,
     /// Affected share of the 16384 slots, 0 to 1.
     pub slots_ratio: f64,

@@ -37,8 +37,8 @@ pub struct Info {
     /// End of each value.
     ends: Box<[u32]>,
     layout: Arc<InfoLayout>,
-    /// Each tracker reads this field and the next two to detect a restart or a reset, so they are parsed only once. The trackers
-    /// share the run id.
+    /// `run_id`, like the next two fields, is parsed only once, because each tracker reads all three to detect a restart or a reset.
+    /// The trackers share this string.
     pub(super) run_id: Option<Arc<str>>,
     pub(super) uptime: Option<u64>,
     pub(super) commands: Option<u64>,
@@ -68,7 +68,7 @@ impl Info {
         }
     }
 
-    /// The same keys with empty values.
+    /// Returns a copy that has the same keys, and empty values.
     pub(crate) fn without_values(&self) -> Self {
         Self::from_values(
             Values { text: String::new(), ends: vec![0; self.ends.len()] },
@@ -100,7 +100,6 @@ impl Info {
         &self.layout
     }
 
-    /// The value in a line.
     #[doc(hidden)]
     pub fn value_at(&self, line: usize) -> &str {
         let start = line.checked_sub(1).map_or(0, |previous| self.ends[previous]);
@@ -199,7 +198,7 @@ pub fn sub_value<'a>(value: &'a str, key: &str) -> Option<&'a str> {
     value.split([',']).find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
 }
 
-/// The sum of a count of the section keyspace, such as `keys`, over all databases.
+/// Adds up one field of the section keyspace, such as `keys` or `expires`, over all databases.
 pub fn sum_databases(info: &Info, count: &str) -> u64 {
     let databases = info.with_prefix("db").filter(|(number, _)| number.parse::<u32>().is_ok());
     databases.filter_map(|(_, line)| sub_value(line, count)?.parse().ok()).fold(0, u64::saturating_add)

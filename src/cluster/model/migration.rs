@@ -56,9 +56,9 @@ pub struct MigrationLogEntry {
     pub side: MigrationSide,
     /// The slots that are migrated.
     pub slots: SlotSet,
-    /// Node that gives them away.
+    /// Node that gives the slots away.
     pub source: Option<NodeId>,
-    /// Node that receives them.
+    /// Node that receives the slots.
     pub target: Option<NodeId>,
     /// Whether this node knows why the migration ended: on Valkey the source, on Redis the target. The other one only sees
     /// that the connection was lost, also if it was cancelled.
@@ -69,12 +69,12 @@ pub struct MigrationLogEntry {
     pub server_state: String,
     /// `message` (Valkey) or `last_error` (Redis); can be empty.
     pub message: String,
-    /// When it was requested, by the server's clock.
+    /// When the migration was requested, by the server's clock.
     pub requested_at: Option<WallTime>,
     /// Last update, by the server's clock: `last_ack_time` or `last_update_time` (Valkey), `end_time` (Redis, only if
     /// it has ended).
     pub updated_at: Option<WallTime>,
-    /// Whether it has ended (Redis: `end_time` is not -1; Valkey: a final state).
+    /// Whether the migration has ended (Redis: `end_time` is not -1; Valkey: a final state).
     pub ended: bool,
 }
 
@@ -126,15 +126,15 @@ pub struct OpenMigration {
     pub mechanism: MigrationMechanism,
     /// One slot for SETSLOT, any number for atomic migrations. Empty if the exporter may not read the migration log.
     pub slots: SlotSet,
-    /// Node that gives them away.
+    /// Node that gives the slots away.
     pub source: Option<NodeId>,
-    /// Node that receives them.
+    /// Node that receives the slots.
     pub target: Option<NodeId>,
     /// Whether it has ended, and only a marker of it is left on a node: see [`ClusterView::is_left_over`].
     ///
     /// [`ClusterView::is_left_over`]: super::cluster_view::ClusterView::is_left_over
     pub is_left_over: bool,
-    /// When it began: as reported by the server, else when it was first seen.
+    /// When the migration began: as reported by the server, else when it was first seen.
     pub started_at: Option<MonotonicTime>,
     /// Keys that are still on the source, in those of the slots that were counted.
     pub keys_remaining: Option<u64>,

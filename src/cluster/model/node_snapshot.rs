@@ -42,7 +42,7 @@ pub struct NodeSnapshot {
     pub duration: Duration,
     /// `Ok` if every required command succeeded.
     pub query_result: Result<(), QueryError>,
-    /// The cause of that error.
+    /// The cause of the error in `query_result`.
     #[doc(hidden)]
     pub error_cause: Option<ErrorCause>,
     /// `INFO`
@@ -58,13 +58,13 @@ pub struct NodeSnapshot {
     pub cluster_info: CommandResult<ClusterInfo>,
     /// `CLUSTER NODES`
     pub cluster_nodes: CommandResult<ClusterNodes>,
-    /// Whether that table has probably changed, and the poll had no time to read it again.
+    /// Whether the node table in `cluster_nodes` has probably changed, and the poll had no time to read it again.
     #[doc(hidden)]
     pub is_table_outdated: bool,
     /// The last pongs of the node table, once the daemon has moved them out of `cluster_nodes` to share them between polls.
     #[doc(hidden)]
     pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
-    /// The doubtful links of its node table, ascending by id; `None` if there are none.
+    /// The doubtful links of the node table, ascending by id; `None` if there are none.
     #[doc(hidden)]
     pub doubtful_links: Option<Arc<[DoubtfulLink]>>,
     /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
@@ -152,7 +152,7 @@ pub struct Database {
     pub keys: u64,
     /// Number of keys with a time to live.
     pub expiring_keys: u64,
-    /// Average time to live of these, in milliseconds.
+    /// Average time to live of the keys that have one, in milliseconds.
     pub average_ttl_ms: u64,
 }
 
@@ -259,7 +259,7 @@ impl ClusterInfo {
         self.sum_lines(&["cluster_stats_messages_mfstart_sent"])
     }
 
-    /// Handovers that its replicas have requested.
+    /// Handovers that the node's replicas have requested.
     #[doc(hidden)]
     pub fn count_received_handover_requests(&self) -> u64 {
         self.sum_lines(&["cluster_stats_messages_mfstart_received"])
@@ -297,7 +297,7 @@ pub struct BusLinks {
     pub buffer_used: u64,
     /// Largest `send-buffer-used` of one link, bytes.
     pub buffer_used_max: u64,
-    /// The peer of that link; `None` if all buffers are empty.
+    /// The peer of the link with the largest used send buffer; `None` if all buffers are empty.
     pub slowest_peer: Option<NodeId>,
 }
 
@@ -324,7 +324,7 @@ pub struct LatencyEvent {
     pub event: String,
     /// When it last happened, by the server's clock.
     pub happened_at: WallTime,
-    /// Duration of that event, milliseconds.
+    /// Duration of the latest event, milliseconds.
     pub latest_ms: u64,
     /// Longest duration since the last reset, milliseconds.
     pub max_ms: u64,
@@ -333,9 +333,9 @@ pub struct LatencyEvent {
 /// A key that keeps its node busy, as found by the server.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HotKey {
-    /// Its name, without control characters.
+    /// The name of the key, without control characters.
     pub name: String,
-    /// How busy it is.
+    /// How busy the key is.
     pub load: KeyLoad,
 }
 

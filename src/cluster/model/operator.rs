@@ -25,7 +25,7 @@ pub struct Operator {
     pub needs_login: bool,
     /// The flags with which the exporter logs in, if its password is in a file.
     pub login_options: String,
-    /// Whether the exporter's user is the only word before the `@` of a seed. That word may be a password.
+    /// Whether the exporter's user name was the only word before the `@` of a seed. Such a word may really be a password.
     pub is_user_doubtful: bool,
     /// The seeds as they were given, before their names are resolved.
     pub seeds: Vec<Target>,

@@ -12,7 +12,7 @@ pub enum Persistence {
     EveryWrite,
     /// `save` is set: the keys at the time of the last RDB file.
     Snapshots,
-    /// Neither.
+    /// The server writes neither an AOF nor RDB files.
     Nothing,
 }
 

@@ -30,7 +30,7 @@ pub enum Reply {
 }
 
 impl Reply {
-    /// Parses one reply in RESP2. `None` where the bytes are none, or not all of it.
+    /// Parses one reply in RESP2; `None` if the bytes are not RESP2, or if the reply is incomplete.
     pub fn from_resp(mut bytes: &[u8]) -> Option<Self> {
         ReplyDecoder::new(usize::MAX).decode(&mut bytes).ok()?
     }
@@ -58,7 +58,7 @@ impl Reply {
         }
     }
 
-    /// An error reply of the text after the `-`.
+    /// Creates an error reply from the text after the `-`.
     pub fn error(line: &str) -> Self {
         let (code, text) = line.split_once(' ').unwrap_or((line, ""));
         Self::Error { code: code.to_owned(), text: text.to_owned() }

@@ -19,14 +19,11 @@ pub use connections::Connections;
 pub struct Node<'a> {
     /// Index in the members of the view.
     pub index: usize,
-    /// Its entry in the view.
     pub member: &'a Member,
-    /// Its replies, parsed.
     pub snapshot: &'a NodeSnapshot,
 }
 
 impl Node<'_> {
-    /// A field of INFO as an unsigned number.
     pub fn unsigned(&self, field: &str) -> Option<u64> {
         self.snapshot.unsigned(field)
     }
@@ -36,12 +33,10 @@ impl Node<'_> {
         self.unsigned(field).unwrap_or_default()
     }
 
-    /// A field of INFO as a number.
     pub fn number(&self, field: &str) -> Option<f64> {
         self.snapshot.info.as_ref().ok()?.number(field).map(Number::as_f64)
     }
 
-    /// A field of INFO as text.
     pub fn text(&self, field: &str) -> Option<&str> {
         self.snapshot.text(field)
     }
@@ -52,13 +47,12 @@ impl Node<'_> {
         valkey.or_else(|| Some(format!("redis {}", self.text("redis_version")?)))
     }
 
-    /// A setting.
     pub fn setting(&self, name: &str) -> Option<&str> {
         self.snapshot.setting(name)
     }
 }
 
-/// Writes its label.
+/// Writes the label of the node.
 impl std::fmt::Display for Node<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.member.fmt(f)

@@ -23,7 +23,7 @@ use super::units;
 pub struct Service {
     /// Value of the configuration key `service`.
     pub name: &'static str,
-    /// Its name for people: "AWS ElastiCache".
+    /// The name of the service for people: "AWS ElastiCache".
     pub title: &'static str,
     /// Endings of the host names that the service gives to its clusters; `*` is a region.
     pub domains: &'static [&'static str],
@@ -133,7 +133,7 @@ pub struct FactSettings {
     /// slots uncovered.
     #[serde(deserialize_with = "units::switch")]
     pub has_gossip: Option<bool>,
-    /// Whether `CLUSTER NODES` contains the replicas. If not, those that primaries report are not unknown.
+    /// Whether `CLUSTER NODES` contains the replicas. If not, replicas that only their primaries report do not count as unknown nodes.
     #[serde(deserialize_with = "units::switch")]
     pub shows_replicas: Option<bool>,
     /// `maxmemory` as a share of the memory of a node, where INFO does not report that memory.

@@ -30,7 +30,7 @@ const WORDS: usize = SLOT_COUNT as usize / 64;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct SlotSet(Arc<Bits>);
 
-// The order of the fields keeps the first two in one cache line.
+// `repr(C)` keeps the order of the fields, so that `count` and `used` are in one cache line.
 #[derive(Clone, PartialEq, Eq, Hash)]
 #[repr(C)]
 struct Bits {
@@ -64,7 +64,7 @@ fn list_bits<const N: usize>(mut words: [u64; N]) -> impl Iterator<Item = usize>
     })
 }
 
-/// Shared by all replicas, which are at least half of all nodes.
+/// The bits of the empty set. All replicas share them, and replicas are at least half of all nodes.
 static EMPTY: LazyLock<Arc<Bits>> = LazyLock::new(|| Arc::new(Bits::NONE));
 static ALL: LazyLock<Arc<Bits>> = LazyLock::new(|| SlotSet::from_iter([(0, SLOT_COUNT - 1)]).0);
 
@@ -104,7 +104,7 @@ impl SlotSet {
         all
     }
 
-    /// The same set; `None` if it is empty.
+    /// Returns a clone of the set; `None` if the set is empty.
     pub fn non_empty(&self) -> Option<Self> {
         (!self.is_empty()).then(|| self.clone())
     }
@@ -162,7 +162,6 @@ impl SlotSet {
         self.list_common_words(other).all(|index| self.0.words[index] & other.0.words[index] == 0)
     }
 
-    /// Whether all its slots are in another set.
     #[doc(hidden)]
     pub fn is_subset(&self, other: &Self) -> bool {
         self.len() <= other.len()
@@ -180,7 +179,6 @@ impl SlotSet {
         list_bits(self.0.used).map(|index| (self.0.words[index], index as u16 * 64))
     }
 
-    /// Adds the slots of another set.
     #[doc(hidden)]
     pub fn insert_all(&mut self, other: &Self) {
         if self.is_empty() {

@@ -19,7 +19,7 @@ pub struct WallTime(pub u64);
 /// The exporter's wall clock at one moment: how far it is ahead of the monotonic clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WallClock {
-    /// Microseconds; negative if it is behind.
+    /// Microseconds by which the wall clock is ahead of the monotonic clock; negative if it is behind.
     ahead: i64,
 }
 
@@ -122,7 +122,7 @@ impl WallClock {
         MonotonicTime(wall.0.saturating_add_signed(self.ahead.saturating_neg()))
     }
 
-    /// Microseconds by which it is ahead of the monotonic clock; negative if it is behind.
+    /// Microseconds by which this wall clock is ahead of the monotonic clock; negative if it is behind.
     pub fn micros_ahead(self) -> i64 {
         self.ahead
     }

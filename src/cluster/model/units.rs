@@ -95,10 +95,10 @@ fn scalar<'de, D: Deserializer<'de>>(from: D) -> Result<(String, Option<&'static
     Ok((value.to_string(), Some(kind)))
 }
 
-/// Deserialises a single value by parsing its text. `wanted` goes on after "… is".
+/// Deserialises a single value by parsing its text. `wanted` completes the error message "VALUE is …".
 ///
 /// # Errors
-/// `parse` returns nothing.
+/// `parse` returns `None`, or its result does not fit into `T`.
 pub fn parsed<'de, D: Deserializer<'de>, P, T: TryFrom<P>>(
     from: D,
     parse: impl Fn(&str) -> Option<P>,
@@ -119,7 +119,7 @@ pub fn quote_value(text: &str) -> String {
 /// A duration such as `1m30s`.
 ///
 /// # Errors
-/// The value is none.
+/// The value is not a duration.
 pub fn duration<'de, D: Deserializer<'de>, T: From<Duration>>(from: D) -> Result<T, D::Error> {
     parsed(from, parse_duration, NO_DURATION)
 }
@@ -127,7 +127,7 @@ pub fn duration<'de, D: Deserializer<'de>, T: From<Duration>>(from: D) -> Result
 /// A number of bytes, such as `10MB`.
 ///
 /// # Errors
-/// The value is none, or does not fit 64 bits.
+/// The value is not a size, or does not fit 64 bits.
 pub fn bytes<'de, D: Deserializer<'de>, T: From<u64>>(from: D) -> Result<T, D::Error> {
     let wanted = "not a number of bytes: wanted a number, or one with a unit, such as 10MB or 512MiB";
     parsed(from, parse_bytes, wanted)
@@ -136,7 +136,7 @@ pub fn bytes<'de, D: Deserializer<'de>, T: From<u64>>(from: D) -> Result<T, D::E
 /// A number of seconds, written as a number or a duration.
 ///
 /// # Errors
-/// The value is neither.
+/// The value is neither a number nor a duration.
 pub fn seconds<'de, D: Deserializer<'de>, T: From<f64>>(from: D) -> Result<T, D::Error> {
     parsed(from, parse_seconds, "not a number of seconds: wanted a number, or a duration such as 5s or 15m")
 }
@@ -144,7 +144,7 @@ pub fn seconds<'de, D: Deserializer<'de>, T: From<f64>>(from: D) -> Result<T, D:
 /// A finite number of at least zero: a ratio, a rate or a factor.
 ///
 /// # Errors
-/// The value is none.
+/// The value is not such a number.
 pub fn number<'de, D: Deserializer<'de>, T: From<f64>>(from: D) -> Result<T, D::Error> {
     parsed(from, parse_number, "not a number of at least 0")
 }
@@ -152,15 +152,15 @@ pub fn number<'de, D: Deserializer<'de>, T: From<f64>>(from: D) -> Result<T, D::
 /// A whole number.
 ///
 /// # Errors
-/// The value is none, negative, or does not fit 32 bits.
+/// The value is not a whole number, is negative, or does not fit 32 bits.
 pub fn count<'de, D: Deserializer<'de>, T: TryFrom<u32>>(from: D) -> Result<T, D::Error> {
     parsed(from, |text| text.parse::<u32>().ok(), "not a whole number from 0 to 4294967295")
 }
 
-/// A number from 0, or the name of a pod of a StatefulSet, which ends in one.
+/// A number from 0, or the name of a pod of a StatefulSet, which ends in such a number.
 ///
 /// # Errors
-/// The value is neither.
+/// The value is neither a number nor the name of such a pod.
 pub fn ordinal<'de, D: Deserializer<'de>, T: From<u32>>(from: D) -> Result<T, D::Error> {
     let wanted = "neither a number from 0 nor the name of a pod, which ends in one: exporter-3";
     parsed(from, parse_ordinal, wanted)
@@ -169,7 +169,7 @@ pub fn ordinal<'de, D: Deserializer<'de>, T: From<u32>>(from: D) -> Result<T, D:
 /// `true` or `false`.
 ///
 /// # Errors
-/// The value is neither.
+/// The value is neither `true` nor `false`.
 pub fn switch<'de, D: Deserializer<'de>, T: From<bool>>(from: D) -> Result<T, D::Error> {
     parsed(from, |text| text.to_lowercase().parse::<bool>().ok(), "neither true nor false")
 }
@@ -199,7 +199,7 @@ pub fn text<'de, D: Deserializer<'de>, T: From<String>>(from: D) -> Result<Optio
 /// A list of error codes. A code is the first word of an error reply, and the servers write theirs in capitals.
 pub(crate) fn error_codes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     let mut codes = Vec::new();
-    // An item that was reported as wrong leaves a gap, and the list is read again.
+    // After an error the configuration is read again without the wrong item, which arrives here as `None`.
     for Text(code) in Vec::<Option<Text>>::deserialize(from)?.into_iter().flatten() {
         if code.is_empty() || code.contains(char::is_whitespace) {
             return Err(D::Error::custom("wanted the first word of an error reply, such as WRONGTYPE"));
@@ -224,7 +224,8 @@ pub(crate) fn command_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<St
     Ok(names)
 }
 
-/// The hold of a check. The exporter keeps the times of a problem for twice as long.
+/// Reads the hold of a check, which is how long a problem must last before its alert begins: a duration from 0s to 30d. The exporter
+/// keeps the times of a problem for twice the hold.
 pub fn hold<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Duration>, D::Error> {
     let parse = |text: &str| if text == "0" { Some(Duration::ZERO) } else { parse_duration(text) };
     let is_valid = |hold: &Duration| *hold <= Duration::from_secs(30 * 86_400);
@@ -259,7 +260,7 @@ pub(crate) fn format_size(bytes: u64) -> String {
 /// The severity of a check: `P1`, `P2` or `P3`, or the value of the label `severity` in its alert.
 ///
 /// # Errors
-/// The value is none.
+/// The value is not a severity.
 pub fn severity<'de, D: Deserializer<'de>, T: From<Severity>>(from: D) -> Result<T, D::Error> {
     let find = |text: &str| {
         let mut all = Severity::ALL.into_iter();

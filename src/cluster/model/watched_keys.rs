@@ -30,22 +30,21 @@ pub const LONG_OVERDUE_SECONDS: f64 = 60.0;
 /// Seconds for which a note reports a lost group or lost entries.
 pub const LOSS_NOTE_SECONDS: f64 = 24.0 * 3600.0;
 
-/// One key in one poll.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WatchedKey {
     pub name: Arc<str>,
     pub contents: KeyContents,
     /// The commands that the owner of the key refuses.
     pub refusals: Vec<KeyRefusal>,
-    /// Why its length or its groups are unknown, unless a refusal explains that.
+    /// Why the length or the groups of the key are unknown, unless a refusal explains that.
     pub failure: Option<ReadFailure>,
-    /// Whether it has existed in any poll since the exporter started.
+    /// Whether the key has existed in any poll since the exporter started.
     pub was_seen: bool,
-    /// Whether the configuration lists it under `watched_schedules`.
+    /// Whether the configuration lists the key under `watched_schedules`.
     pub is_schedule: bool,
-    /// `None` unless it is a schedule whose jobs were counted.
+    /// The overdue jobs; `None` unless the key is a schedule whose jobs were counted.
     pub overdue: Option<OverdueJobs>,
-    /// The consumer groups that it had, and has no longer.
+    /// The consumer groups that the stream had in earlier polls, and that are gone.
     pub gone_groups: Vec<GoneGroup>,
 }
 
@@ -53,7 +52,7 @@ pub struct WatchedKey {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OverdueJobs {
     pub all: u64,
-    /// Those whose time has passed more than [`LONG_OVERDUE_SECONDS`] ago.
+    /// The number of jobs that were due more than [`LONG_OVERDUE_SECONDS`] ago.
     pub long: u64,
 }
 
@@ -61,9 +60,9 @@ pub struct OverdueJobs {
 #[derive(Clone, Debug, PartialEq)]
 pub struct GoneGroup {
     pub name: Arc<str>,
-    /// The last entry that it was seen to have read.
+    /// The last entry that the group was seen to have read.
     pub last_delivered: Option<EntryId>,
-    /// The first poll without it.
+    /// The first poll in which the group was missing.
     pub since: MonotonicTime,
 }
 
@@ -129,12 +128,16 @@ impl fmt::Display for ReadFailure {
 pub enum KeyContents {
     /// No node has replied for the key.
     Unknown,
-    /// The key does not exist.
     Missing,
-    /// A list, set, sorted set or hash with so many entries.
-    Collection { length: Option<u64> },
-    /// A stream with so many entries.
-    Stream { length: Option<u64>, groups: StreamGroups },
+    /// A list, set, sorted set or hash; `length` is the number of its entries.
+    Collection {
+        length: Option<u64>,
+    },
+    /// A stream; `length` is the number of its entries.
+    Stream {
+        length: Option<u64>,
+        groups: StreamGroups,
+    },
     /// A type that has no entries, by its name in the reply to `TYPE`.
     OtherType(String),
 }
@@ -142,7 +145,7 @@ pub enum KeyContents {
 /// The consumer groups of a stream.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum StreamGroups {
-    /// The node has not listed them.
+    /// The node has not listed the groups.
     #[default]
     Unknown,
     /// The groups are more than [`MAX_LISTED_GROUPS`], or their list is longer than a reply may be.
@@ -169,7 +172,7 @@ pub struct ConsumerGroup {
     pub entries_read: Option<u64>,
     /// Entries that were removed before the group read them, at least; `None` if the replies do not show that.
     pub removed_unread: Option<u64>,
-    /// The last poll in which that number has grown.
+    /// The last poll in which `removed_unread` has grown.
     pub removed_at: Option<MonotonicTime>,
     /// Whether the group has had all entries of the stream left to read for at least two polls in a row. It is `false` if the
     /// replies show how many entries were removed unread.
@@ -185,10 +188,8 @@ pub struct KeyRefusal {
     pub user: Option<String>,
 }
 
-/// Why a node refuses a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RefusalReason {
-    /// The server does not have the command.
     Unsupported,
     /// The exporter's user may not run the command. The server then does not look at the key.
     DeniedCommand,
@@ -197,14 +198,13 @@ pub enum RefusalReason {
 }
 
 impl KeyRefusal {
-    /// Whether the exporter's user lacks a permission.
     pub fn is_denied(&self) -> bool {
         self.reason != RefusalReason::Unsupported
     }
 }
 
 impl WatchedKey {
-    /// The number of its entries; 0 if it does not exist.
+    /// The number of the key's entries; 0 if it does not exist.
     pub fn length(&self) -> Option<u64> {
         match self.contents {
             KeyContents::Missing => Some(0),
@@ -213,7 +213,7 @@ impl WatchedKey {
         }
     }
 
-    /// Its consumer groups; `None` if it is not known to be a stream.
+    /// The consumer groups of the key; `None` if the key is not known to be a stream.
     pub fn groups(&self) -> Option<&StreamGroups> {
         match &self.contents {
             KeyContents::Stream { groups, .. } => Some(groups),
@@ -225,10 +225,10 @@ impl WatchedKey {
 /// The calls for watched keys that this exporter has sent to a node, as INFO commandstats counts them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OwnReads {
-    /// Those that ran without an error.
+    /// The calls that ran without an error.
     pub succeeded: u64,
-    /// Those that ran and returned an error.
+    /// The calls that ran and returned an error.
     pub failed: u64,
-    /// Those that the node refused or redirected before they ran.
+    /// The calls that the node refused or redirected before they ran.
     pub rejected: u64,
 }

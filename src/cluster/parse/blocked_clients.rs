@@ -43,7 +43,7 @@ pub struct BlockedClients {
 /// Why the clients of a node were not listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ListFailure {
-    /// The node has too many.
+    /// The node has too many clients.
     TooManyClients,
     /// The permission is missing.
     Denied,

@@ -28,7 +28,7 @@ use crate::model::word_search::{WORD, find_in_word};
 #[derive(Clone, Copy)]
 pub(super) struct ReplyTime {
     pub(super) earliest: WallTime,
-    /// Seconds by which it may have been later.
+    /// Seconds by which the table may have been written later than `earliest`.
     pub(super) spread: f64,
 }
 
@@ -42,11 +42,11 @@ impl ReplyTime {
 struct NodeLine<'a> {
     id: &'a [u8],
     address: &'a [u8],
-    /// Without `myself`.
+    /// The flags, without `myself`.
     flags: &'a [u8],
     myself: bool,
     primary: &'a [u8],
-    /// All columns up to here as they are in the line, with `myself`.
+    /// The columns from the id to the primary, as they are in the line, including the flag `myself`.
     head: &'a [u8],
     epoch: &'a [u8],
     connected: bool,
@@ -95,7 +95,6 @@ impl<'a> NodeLine<'a> {
         &self.slots[self.open_slots_start()..]
     }
 
-    /// Whether the node is flagged `fail?` or `fail`.
     fn is_flagged(&self) -> bool {
         let has_only_role = matches!(self.flags, b"master" | b"slave");
         !has_only_role && (self.has_flag(b"fail") || self.has_flag(b"fail?"))
@@ -121,7 +120,8 @@ impl<'a> NodeLine<'a> {
             return None;
         }
 
-        // A pong ends the wait, so a ping from before the change of the clock is overdue, too.
+        // A pong would have cleared the ping time. So a ping in the future, which was sent before the clock was set back, is
+        // unanswered, too.
         let unanswered_ping = (is_overdue || written.is_before(ping)).then_some(ping);
         Some(DoubtfulLink { peer: NodeId::parse(self.id)?, unanswered_ping, last_pong, is_pong_in_future })
     }
@@ -130,7 +130,7 @@ impl<'a> NodeLine<'a> {
     fn hash(&self) -> u64 {
         let mut hash = fixed_hasher();
         if self.myself {
-            // Without `myself`, as other nodes report it.
+            // The flag `myself` is left out, so that the hash equals that of the same row in the tables of other nodes.
             hash.write(&[self.id, self.address, self.flags, self.primary].join(&b' '));
         } else {
             hash.write(self.head);
@@ -253,7 +253,6 @@ pub fn parse_single_table(reply: &Reply) -> Option<ClusterNodes> {
     parse_cluster_nodes(reply, MonotonicTime::default(), &mut NodeTables::default()).ok()
 }
 
-/// Parses a single line.
 pub fn parse_node_row(line: &str) -> Option<NodeRow> {
     parse_row(0, &NodeLine::split(line.as_bytes())?).ok()
 }

@@ -21,7 +21,7 @@ pub(super) fn parse_settings(
     parse_lines: impl FnOnce(&str) -> Info,
 ) -> Result<Arc<SettingIndex>, ParseError> {
     let items = reply.array().ok_or_else(|| ParseError::new("an array", "CONFIG GET"))?;
-    // The sum does not depend on the order.
+    // The hashes of the pairs are added up, so that the order of the settings does not matter.
     let hasher = FixedState::with_seed(0);
     let hashes =
         items.chunks(2).map(|pair| hasher.hash_one((pair[0].bytes(), pair.get(1).map(Reply::bytes))));

@@ -45,7 +45,6 @@ const DOWN_SINCE: &str = "master_link_down_since_seconds";
 
 const FIRST_REPLICAS: [&str; 3] = ["slave0", "slave1", "slave2"];
 
-/// Parses the replication section.
 pub(super) fn parse_replication(info: &Info) -> Result<Replication, ParseError> {
     let role = match info.text("role") {
         Some("master" | "primary") => Role::Primary,
@@ -57,7 +56,7 @@ pub(super) fn parse_replication(info: &Info) -> Result<Replication, ParseError> 
         Role::Replica => info.unsigned("slave_repl_offset"),
     };
 
-    // Some services hide the value, and not the line.
+    // Some services send this line with a hidden value, so only `up` and `down` count.
     let status = info
         .text("master_link_status")
         .filter(|status| role == Role::Replica && matches!(*status, "up" | "down"));
@@ -78,7 +77,7 @@ pub(super) fn parse_replication(info: &Info) -> Result<Replication, ParseError> 
         second_offset: info.unsigned("second_repl_offset"),
         server_time: info.unsigned("server_time_usec").map(WallTime),
         link,
-        // Servers number them without gaps.
+        // Servers number the `slaveN` lines without gaps.
         replicas: (0..)
             .map_while(|n: usize| match FIRST_REPLICAS.get(n) {
                 Some(field) => info.text(field),

@@ -8,7 +8,6 @@ use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::{MonotonicTime, WallTime};
 
-/// Parses a text.
 pub(super) fn parse_text(reply: &Reply) -> Result<Arc<str>, ParseError> {
     reply.text().map(Arc::from).ok_or_else(|| ParseError::new("text", format!("{reply:?}")))
 }

@@ -5,7 +5,7 @@ use crate::model::node_snapshot::NodeSnapshot;
 
 const PROXY: (ErrorCause, &str) = (ErrorCause::Proxy, "this looks like a proxy");
 
-/// The error of a required command, with the kind of the server if that is its cause.
+/// Adds the kind of the server, such as a Sentinel or a proxy, to the error of an unsupported command. Other errors are returned unchanged.
 pub(super) fn explain_error(failure: ClassifiedError, snapshot: &NodeSnapshot) -> ClassifiedError {
     let QueryError::Unsupported(reply) = &failure.error else { return failure };
     if snapshot.cluster_nodes.is_ok() || failure.cause != ErrorCause::Other {
@@ -17,7 +17,7 @@ pub(super) fn explain_error(failure: ClassifiedError, snapshot: &NodeSnapshot) -
         Some("sentinel") => (ErrorCause::Sentinel, "this is a Sentinel"),
         Some("proxy") => PROXY,
         _ if has_proxy_section || snapshot.text("redis_version").is_none() => PROXY,
-        // Servers call a renamed command unknown.
+        // A real server reports even a renamed command as "unknown", so any other wording comes from a proxy.
         _ if !reply.to_lowercase().contains("unknown") => PROXY,
         Some("standalone") => (ErrorCause::NoClusterMode, "cluster support disabled"),
         _ => return failure,

@@ -55,7 +55,7 @@ pub struct SlowCommand {
     /// When the command ended, by the server's clock, in whole seconds.
     pub ended_at: WallTime,
     pub seconds: f64,
-    /// Its name in INFO commandstats; `None` if that has no such command.
+    /// The name of the command in INFO commandstats; `None` if that section has no such command.
     pub name: Option<Box<str>>,
     /// The name of the client; empty if it has set none.
     pub client_name: String,

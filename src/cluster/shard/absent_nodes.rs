@@ -54,7 +54,8 @@ fn has_replaced(view: &ClusterView, primary: &Member, former: &Member) -> bool {
         return true;
     }
 
-    // The shard of a node that was never seen is not known. It may itself be the last owner of the unassigned slots.
+    // The shard of a former primary that the exporter has never seen is not known. That node may itself be the last owner of the
+    // unassigned slots.
     let has_replica = view.followers(former.id).any(|replica| !is_absent(view, replica));
     !has_replica && primary.was_promoted() && may_have_lost_slots(view, primary)
 }

@@ -6,8 +6,8 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::eviction::Eviction;
 use crate::model::node_snapshot::NodeSnapshot;
 
-/// A node that is not nearly full is a cache only if it has evicted more than one key for every so many that it has. Fewer evictions
-/// are an accident of its past, such as a large reply that once filled its memory.
+/// A node that is not nearly full is a cache only if it has evicted more than one key for every 10 keys that it holds. Fewer
+/// evictions are an accident of its past, such as a large reply that once filled its memory.
 const KEYS_PER_EVICTION: u64 = 10;
 
 /// The keys that a node treats as a cache: those of its policy if it uses that policy, and otherwise none.

@@ -10,7 +10,7 @@ use crate::model::formats::{format_bytes, format_keys};
 use crate::model::info::{Info, sum_databases};
 use crate::model::plural::format_count;
 
-/// The memory of a full cache differs from its limit by up to this fraction (20 means a twentieth), also on its replicas.
+/// The memory of a full cache, and of its replicas, differs from the limit by up to the limit divided by this number: 5 %.
 const FULL_MARGIN: u64 = 20;
 
 /// The memory of a server, as it compares that with its limit.
@@ -64,8 +64,8 @@ impl MemoryUse {
         self.limit.is_some_and(|limit| self.used >= limit - limit / FULL_MARGIN)
     }
 
-    /// Whether the keys do not fit under the limit. `earlier` has the limit under which they were stored, if that is known. Keys
-    /// always fit under that limit, or a higher one.
+    /// Whether the keys do not fit under the limit. `earlier` has the limit under which the keys were stored, if that is known; they
+    /// always fit under that limit or a higher one. Without `earlier`, the used memory must exceed the limit by more than 5 %.
     pub fn is_overfull(self, earlier: Option<Self>) -> bool {
         let Some(limit) = self.limit else { return false };
         match earlier {
@@ -74,7 +74,7 @@ impl MemoryUse {
         }
     }
 
-    /// What a primary with this memory and so many keys does at its limit, as the words after "would".
+    /// What a primary with this memory and this number of `keys` would do at its limit, as the words after "would".
     pub fn describe_effect(self, info: &Info, keys: u64) -> String {
         let limit = match self.limit {
             Some(limit) if !self.refuses_when_full() => limit,

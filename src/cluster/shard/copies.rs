@@ -40,7 +40,8 @@ impl Member {
         let offset = replica.offset.unwrap_or(0);
         // Two nodes of one history reply at different moments, so their offsets are not compared.
         let has = |id: &str| id == own.replid || reaches(own, id, offset);
-        // A primary that starts from an RDB file takes a new id. Until its first write, it is at the place of that file.
+        // A primary that starts from an RDB file takes a new replication id. Until its first write, its data is that of the former id
+        // at the offset of the file.
         has(&replica.replid) || (reaches(replica, &replica.replid2, offset) && has(&replica.replid2))
     }
 
@@ -95,7 +96,7 @@ pub fn compare_copies(one: &Member, other: &Member) -> Option<Ordering> {
     .then(|| offsets.0.cmp(&offsets.1))
 }
 
-/// Whether a node has a history up to an offset.
+/// Whether a node has all writes of the replication history `id` up to `offset`.
 fn reaches(node: &Replication, id: &str, offset: u64) -> bool {
     Histories::from_replication(node).measure_missing(id, offset) == Some(0)
 }

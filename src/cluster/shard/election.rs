@@ -8,9 +8,8 @@ use crate::model::formats::format_seconds;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::plural::{format_count, format_count_with};
 
-/// Whether a replica can be promoted.
 pub enum Promotion {
-    /// Nothing known prevents it.
+    /// Nothing that is known prevents the promotion.
     Possible,
     /// Something prevents the promotion.
     Blocked(PromotionBlocker),
@@ -18,9 +17,8 @@ pub enum Promotion {
     Unknown,
 }
 
-/// Why a replica cannot be promoted.
 pub struct PromotionBlocker {
-    /// Its kind: a situation in the runbook of `failover_not_ready`.
+    /// The kind of the blocker: a situation in the runbook of `failover_not_ready`.
     pub situation: &'static str,
     /// The reason, with its values.
     pub why: String,
@@ -124,7 +122,7 @@ pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<Pr
 
     let replication = replica.replication()?;
     let link = replication.link.as_ref()?;
-    // The servers can elect it, but that loses all keys.
+    // The servers can elect a replica that has only the keys of another shard, but that loses all keys of this shard.
     if replica.has_foreign_keys() {
         return Some(PromotionBlocker::new(
             "link_is_down",
@@ -173,14 +171,14 @@ pub fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Option<St
         return None;
     }
 
-    // Its own primary has no vote when it has failed.
+    // The replica's own primary cannot vote once it has failed.
     let votes = Votes::from_all(view).without(|id| Some(id) == replica.primary);
     let linked = votes.count() - votes.count_among(lost);
     if linked >= votes.count_needed() {
         return None;
     }
 
-    // A voter that is down is a finding of its own.
+    // A voting primary that is down has a finding of its own, so only lost links to running primaries are reported here.
     let mut lost_voters = lost.iter().filter(|id| votes.contains(**id)).filter_map(|id| view.member(*id));
     if !lost_voters.any(|peer| peer.is_up() && !peer.is_failed) {
         return None;

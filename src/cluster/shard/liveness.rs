@@ -9,7 +9,6 @@ use crate::model::errors::QueryError;
 /// What is known about a node that would be replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// The node replies.
     Replying,
     /// The node replies, but has lost the majority, and refuses clients.
     CutOff,

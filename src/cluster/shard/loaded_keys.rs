@@ -12,7 +12,7 @@ pub fn has_imported_keys(node: &Member) -> bool {
     node.count_calls(&IMPORTING_COMMANDS) > 0
 }
 
-/// Whether the keys that a node has in the slots of others are from a file, and so can be of any age.
+/// Whether the keys that a node holds in the slots of other nodes were loaded from a file, and so can be of any age.
 pub fn has_orphans_from_file(node: &Member) -> bool {
     let has_keys = node.keys().is_some_and(|keys| keys > 0);
     let has_dropped_slots = node.count_calls(&["cluster|delslots", "cluster|delslotsrange"]) > 0;

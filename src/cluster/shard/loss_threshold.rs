@@ -9,7 +9,7 @@ pub fn is_most_lost(keys_before: u64, keys_now: u64) -> bool {
 /// The fewest missing keys that count as a loss. Clients can delete fewer between two polls.
 pub const MIN_LOST_KEYS: u64 = 100;
 
-/// Whether so few keys after a change of their holder are a loss.
+/// Whether keys count as lost after a restart, a failover or a slot migration: more than half of them, and at least 100, are gone.
 pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
     is_most_lost(keys_before, keys_now) && keys_before - keys_now >= MIN_LOST_KEYS
 }

@@ -52,7 +52,8 @@ pub(super) fn lacks_keys_of(node: &Member, other: &Member) -> bool {
     is_loss(other_keys, own_keys.saturating_add(in_transit).saturating_add(evicted))
 }
 
-/// The keys that a node has evicted under a lower limit than that of the other node, as `replica-ignore-maxmemory no` lets it.
+/// The number of keys that a node has evicted; `None` unless its `maxmemory` is lower than that of the `other` node. A replica evicts
+/// keys itself if `replica-ignore-maxmemory` is `no`.
 fn count_own_evictions(node: &Member, other: &Member) -> Option<u64> {
     let read_limit = |member: &Member| member.info()?.unsigned("maxmemory").filter(|limit| *limit > 0);
     if read_limit(node)? >= read_limit(other).unwrap_or(u64::MAX) {

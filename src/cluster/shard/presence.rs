@@ -14,12 +14,11 @@ pub enum Presence {
     CutOff,
     /// The node does not reply, and may still run: frozen, blocked, or behind a network that drops packets.
     Silent,
-    /// Its host refuses the connection, or another server has its address. Only its files are left.
+    /// The node's host refuses the connection, or another server has its address. Only the node's files are left.
     Stopped,
 }
 
 impl ClusterView {
-    /// Finds out how far a node can be reached.
     #[doc(hidden)]
     pub fn find_presence(&self, member: &Member) -> Presence {
         if self.is_running(member) {

@@ -5,7 +5,6 @@ use itertools::{EitherOrBoth, merge_join_by};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 
-/// Some of the voting primaries, and how many of them an election needs.
 #[derive(Clone, Debug)]
 pub struct Votes {
     /// The ids of the voters, ascending.
@@ -14,7 +13,7 @@ pub struct Votes {
 }
 
 impl Votes {
-    /// The votes of those of these nodes that have one.
+    /// The votes of the voting primaries among these nodes.
     pub fn from_nodes<'a>(view: &ClusterView, nodes: impl IntoIterator<Item = &'a Member>) -> Self {
         let mut this = Self { voters: Vec::new(), needed: view.quorum() };
         this.add(view, nodes.into_iter().map(|node| node.id));
@@ -71,7 +70,7 @@ impl Votes {
         votes
     }
 
-    /// Adds the votes of those of these nodes that have one.
+    /// Adds the votes of the voting primaries among these nodes.
     pub fn add(&mut self, view: &ClusterView, nodes: impl IntoIterator<Item = NodeId>) {
         self.voters.extend(nodes.into_iter().filter(|id| view.is_voting_primary(*id)));
         self.voters.sort();
@@ -89,7 +88,7 @@ impl Votes {
         self.voters.binary_search(&id).is_ok()
     }
 
-    /// The number of votes that these nodes have. Their ids must be ascending.
+    /// The number of votes that these nodes have. The ids must be ascending.
     pub(crate) fn count_among(&self, nodes: &[NodeId]) -> usize {
         merge_join_by(&self.voters, nodes, Ord::cmp).filter(EitherOrBoth::is_both).count()
     }
@@ -98,7 +97,6 @@ impl Votes {
         self.voters.len()
     }
 
-    /// The votes that an election needs.
     pub fn count_needed(&self) -> usize {
         self.needed
     }
@@ -113,7 +111,6 @@ impl Votes {
         self.needed.saturating_sub(self.count())
     }
 
-    /// Whether these votes are enough for an election.
     pub fn has_quorum(&self) -> bool {
         self.count_missing() == 0
     }
@@ -129,7 +126,7 @@ fn is_reached_by(voter: &Member, observers: &[&Member]) -> bool {
     if voter.cluster_nodes().is_some() {
         return observers.iter().any(|observer| observer.id == voter.id);
     }
-    // Redis does not flag a node whose address it has lost, but it cannot request its vote either.
+    // Redis does not flag a node whose address it has lost, but it cannot request that node's vote either.
     let mut rows = observers.iter().filter_map(|observer| observer.row_of(voter.id));
     rows.any(|row| !row.is_flagged() && row.address.is_some())
 }

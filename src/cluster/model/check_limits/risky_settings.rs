@@ -14,7 +14,7 @@ pub const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
 const ALL: [&str; 6] =
     [MAXMEMORY, BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, NODE_TIMEOUT, MIN_REPLICAS, VALIDITY_FACTOR];
 
-/// One item of the list. It is a type of its own, so that an error names the index of the item.
+/// One name in `limits.ignored_risky_settings`. It has a type of its own, so that an error names its index in the list.
 struct Name(String);
 
 impl<'de> Deserialize<'de> for Name {
@@ -25,8 +25,8 @@ impl<'de> Deserialize<'de> for Name {
     }
 }
 
-/// Reads a list of these names. Like the servers, it ignores their case.
+/// Reads the list `limits.ignored_risky_settings`. The case of the names is ignored, as the servers do.
 pub(super) fn read_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    // An item that was reported as wrong leaves a gap, and the list is read again.
+    // After an error the configuration is read again without the wrong item, which arrives here as `None`.
     Ok(Vec::<Option<Name>>::deserialize(from)?.into_iter().flatten().map(|Name(name)| name).collect())
 }

@@ -191,7 +191,8 @@ fn list_members(
         }
     }
 
-    // Most rows repeat a node with an address from the table before.
+    // To save work, a row is skipped if the previous table has the same node, with an address, at the same position. That is true for
+    // most rows.
     let first = tables.iter().take(1).flat_map(|table| &table.rows);
     let others = tables.iter().tuple_windows().flat_map(|(before, table)| {
         let pairs = table.rows.iter().zip(before.rows.iter().map(Some).chain(std::iter::repeat(None)));
@@ -422,8 +423,8 @@ fn count_flags(view: &mut ClusterView) {
 /// How many other nodes flag one member.
 #[derive(Clone, Copy, Default)]
 struct FlagCounts {
-    /// The nodes that flag it PFAIL or FAIL.
+    /// The number of nodes that flag the member PFAIL or FAIL.
     flagging_peers: u32,
-    /// The voting primaries that flag it FAIL.
+    /// The number of voting primaries that flag the member FAIL.
     fail_votes: usize,
 }

@@ -1,10 +1,10 @@
-//! Answers that are constant for a view. In a large outage, thousands of findings and steps ask for them.
+//! Caches values that are computed from a cluster view. In a large outage, thousands of findings and steps read the same values.
 
 use std::sync::OnceLock;
 
 use crate::model::cluster_nodes::NodeId;
 
-/// Each value is computed on first use, by the function that answers the question.
+/// Values that are computed from the view on first use.
 #[derive(Debug, Default)]
 pub(crate) struct ViewCache {
     pub(super) quorum: OnceLock<usize>,

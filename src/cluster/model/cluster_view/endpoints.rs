@@ -1,6 +1,7 @@
-//! Decides whether a client arrives that follows the directions of the cluster. Each node directs clients to the owner of a slot by
-//! its own `cluster-preferred-endpoint-type` and the owner's row in the node table. Reported by `address_lost` and
-//! `hostname_unresolved`; `clients_rejected` reports clients that arrive and are not served.
+//! Decides whether a client that follows a redirect or the slot map reaches the owner of a slot. Each node directs clients to that
+//! owner according to its own `cluster-preferred-endpoint-type` and the owner's row in its node table. `address_lost` and
+//! `hostname_unresolved` report clients that do not reach the owner; `clients_rejected` reports clients that reach it and are not
+//! served.
 
 use std::sync::Arc;
 
@@ -12,13 +13,13 @@ use crate::model::server_version::Feature;
 /// The setting that selects what clients are sent: `ip`, `hostname` or `unknown-endpoint`.
 pub const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
 
-/// Directions that no client can follow, wherever it runs.
+/// Endpoints that nodes send to clients, and that no client can connect to, wherever it runs.
 pub struct DeadEnd<'a> {
-    /// The nodes that give the directions.
+    /// The nodes that send these endpoints to clients.
     pub directing: Vec<&'a Member>,
-    /// The owners of slots to which the directions should lead.
+    /// The owners of slots to which the endpoints should lead.
     pub owners: Vec<&'a Member>,
-    /// Where the directions lead instead, and why.
+    /// Where the endpoints lead instead, and why.
     pub description: &'static str,
 }
 
@@ -88,8 +89,8 @@ pub fn find_port_zero<'a>(view: &'a ClusterView, owner: &Member) -> Vec<(&'a Mem
         .collect()
 }
 
-/// Where replicas are connected to an owner that the exporter cannot connect to, if that is not the address for clients. Only
-/// Valkey announces two addresses.
+/// The address at which replicas are connected to an owner that the exporter cannot connect to, if it differs from the address for
+/// clients. Only Valkey announces two addresses.
 pub fn find_replication_address(view: &ClusterView, owner: &Member) -> Option<Address> {
     if !owner.has_connect_failure() {
         return None;

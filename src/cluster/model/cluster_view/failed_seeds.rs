@@ -1,14 +1,14 @@
-//! Why a command has no view of a cluster.
+//! Explains why a command such as `check` has found no cluster at its seeds.
 
 use super::ClusterView;
 use crate::model::errors::QueryError;
 use crate::model::formats::join_first;
 
-/// For a seed on the command line whose server demands a login.
+/// The advice for a seed on the command line whose server demands a login.
 const NO_LOGIN: &str = "Add --cluster.username and --cluster.password-file, or give --config.file without a seed: a seed never gets \
                         the login of a configured cluster";
 
-/// Why no node is known, with the errors of the seeds; `None` if one is.
+/// Explains why no node is known, with the errors of the seeds; `None` if a node is known.
 pub fn explain_missing_cluster(view: &ClusterView) -> Option<String> {
     if !view.members.is_empty() {
         return None;

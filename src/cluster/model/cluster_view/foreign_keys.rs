@@ -21,7 +21,7 @@ impl Member {
     }
 }
 
-/// Finds the foreign keys of all members. A node that does not reply keeps what is known of it.
+/// Finds the foreign keys of all members. A node that does not reply keeps its result of the previous poll.
 pub(super) fn assign_foreign_keys(view: &mut ClusterView, previous: Option<&ClusterView>) {
     for index in 0..view.members.len() {
         let member = &view.members[index];
@@ -41,7 +41,8 @@ fn find_foreign_keys(
     let (own, keys) = member.replication().zip(member.keys())?;
     let before = previous.and_then(|previous| previous.member(member.id));
     let known = before.and_then(|before| before.foreign_keys.as_deref());
-    // A replica that was reset and then got slots has the same ids as one that was elected. So the promotion must have been seen.
+    // A replica that was reset and then got slots has the same replication ids as a replica that was elected. So a primary counts
+    // only if the previous poll saw it as a replica, or already with foreign keys.
     if member.is_primary() && known.is_none() && before.is_none_or(Member::is_primary) {
         return None;
     }
@@ -68,7 +69,7 @@ fn find_foreign_keys(
     is_foreign.then(|| Box::new(ForeignKeys { replid: replid.clone(), slots: slots.clone(), count }))
 }
 
-/// The one owner of slots that writes a replication history. An id that several owners report proves nothing.
+/// The owner of slots that has this replication id; `None` if several owners report the id, because it then proves nothing.
 fn find_writer<'a>(view: &'a ClusterView, replid: &str) -> Option<&'a Member> {
     if replid.is_empty() {
         return None;

@@ -13,7 +13,7 @@ use crate::model::cluster_nodes::NodeId;
 pub struct HostName {
     /// The name in DNS, or the one that the node announces.
     pub full: Arc<str>,
-    /// What texts add to its label; `None` if the label has the name already.
+    /// The name that texts add to the label of the node; `None` if the label already contains the name.
     pub shown: Option<Arc<str>>,
 }
 
@@ -89,7 +89,8 @@ impl ClusterView {
         find_pod(&self.host_names.get(&id)?.full)
     }
 
-    /// The servers that are in no cluster and claim no slots, at their own addresses. The name of a Service can lead to any pod.
+    /// The servers that are in no cluster and claim no slots. Only servers that were reached at an IP address count, because the name
+    /// of a Service can lead to any pod.
     #[doc(hidden)]
     pub fn list_empty_servers(&self) -> impl Iterator<Item = &NonMember> {
         self.non_members.iter().filter(|server| server.is_alone && server.target.ip().is_some())
@@ -126,7 +127,8 @@ impl ClusterView {
         Some(format!("{name}.{}", sibling.service))
     }
 
-    /// Adds the name to the first mention of each node in a text. It joins a remark that follows: `10.0.0.1:6379 (redis-0, epoch 7)`.
+    /// Adds the name of its pod or host to the first mention of each node in a text. If a remark in parentheses follows, the name
+    /// goes into it: `10.0.0.1:6379 (redis-0, epoch 7)`.
     #[doc(hidden)]
     pub fn add_host_names(&self, text: &str) -> String {
         let mut named = String::new();
@@ -158,7 +160,8 @@ impl ClusterView {
         named
     }
 
-    /// What follows the label of a node in a text: its name, and its new address unless the text has that.
+    /// The remark after the label of a node in a text: the name of its pod or host, and its new address unless `text` contains that
+    /// address.
     #[doc(hidden)]
     pub fn write_remark(&self, member: &Member, text: &str) -> Option<String> {
         let address =
@@ -171,7 +174,8 @@ impl ClusterView {
     }
 }
 
-/// Whether the name of this server is looked up and remembered.
+/// Whether the host name of the server with this id is looked up and remembered. That is so for members, and for empty servers
+/// outside the cluster.
 pub fn can_have_name(view: &ClusterView, id: NodeId) -> bool {
     view.member(id).is_some() || view.list_empty_servers().any(|server| server.id == id)
 }

@@ -17,7 +17,7 @@ use crate::model::time::{MonotonicTime, WallTime};
 /// A node of the cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Member {
-    /// Its id.
+    /// The id of the node.
     pub id: NodeId,
     /// Value of the label `redis_node`: the announced `host:port`, translated by `address_map`, or the id if no address
     /// is known (flag `noaddr`).
@@ -29,14 +29,14 @@ pub struct Member {
     pub target: Option<Target>,
     /// The address that the node announces.
     pub announced_address: Option<Address>,
-    /// Its replies in this poll, or the error of the query. `None` if it was not queried: it has no address, or has
-    /// only just appeared in a node table.
+    /// The node's replies in this poll, or the error of the query. `None` if it was not queried: it has no address, or has only just
+    /// appeared in a node table.
     #[serde(skip)]
     pub snapshot: Option<Arc<NodeSnapshot>>,
-    /// Why the exporter cannot connect to its announced address, although it replies at another one.
+    /// Why the exporter cannot connect to the announced address, although the node replies at another one.
     #[serde(skip)]
     pub announced_address_error: Option<QueryError>,
-    /// The cause of that error.
+    /// The cause of `announced_address_error`.
     #[doc(hidden)]
     #[serde(skip)]
     pub announced_address_cause: Option<ErrorCause>,
@@ -47,7 +47,7 @@ pub struct Member {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_address: Option<FormerAddress>,
-    /// The keys that it has from another shard.
+    /// The keys that the node still holds from another shard.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub foreign_keys: Option<Box<ForeignKeys>>,
@@ -57,18 +57,18 @@ pub struct Member {
     /// The role, as reported by the node itself, or else by the reference table. `primary`, `config_epoch` and `slots` have the same
     /// source.
     pub role: Option<Role>,
-    /// The primary that it replicates.
+    /// The primary that the node replicates.
     pub primary: Option<NodeId>,
     /// Configuration epoch.
     pub config_epoch: u64,
-    /// The slots that it owns.
+    /// The slots that the node owns.
     pub slots: SlotSet,
     /// Shard id if the server has one, else the smallest node id of the shard.
     pub shard: Arc<str>,
-    /// Number of peers that flag it PFAIL or FAIL.
+    /// Number of peers that flag the node PFAIL or FAIL.
     #[serde(skip)]
     pub flagged_by: u32,
-    /// Whether a majority of the other voting primaries that reply flag it FAIL.
+    /// Whether a majority of the other voting primaries that reply flag the node FAIL.
     pub is_failed: bool,
 }
 
@@ -76,7 +76,7 @@ pub struct Member {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FormerAddress {
     pub(super) target: Target,
-    /// The last poll in which it was the address of the member, or in which a server replied there.
+    /// The last poll in which the member had this address, or in which any server replied there.
     pub(super) used_at: MonotonicTime,
 }
 
@@ -93,7 +93,7 @@ pub struct ForeignKeys {
 }
 
 impl Member {
-    /// Whether it replied to every required command.
+    /// Whether the node replied to every required command.
     pub fn is_up(&self) -> bool {
         self.query_error().is_none() && self.snapshot.is_some()
     }
@@ -103,20 +103,19 @@ impl Member {
         self.snapshot.as_ref()?.query_result.as_ref().err()
     }
 
-    /// The cause of [`Self::query_error`].
     #[doc(hidden)]
     pub fn error_cause(&self) -> Option<ErrorCause> {
         self.snapshot.as_ref()?.error_cause
     }
 
-    /// Whether its query failed because no connection was made.
+    /// Whether the query failed because no connection was made.
     #[doc(hidden)]
     pub fn has_connect_failure(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Connect(_) | QueryError::Resolve { .. }))
             || self.error_cause() == Some(ErrorCause::ConnectTimeout)
     }
 
-    /// Where it replied, else where the exporter connects. Some nodes do not reply at the address that they announce.
+    /// Where the node replied, else where the exporter connects. Some nodes do not reply at the address that they announce.
     pub fn replies_at(&self) -> Option<&Target> {
         match &self.snapshot {
             Some(snapshot) if self.is_up() => Some(&snapshot.target),
@@ -124,7 +123,7 @@ impl Member {
         }
     }
 
-    /// Where its peers can reach it: the announced address, or if it does not reply there, the one where it does.
+    /// Where peers can reach the node: its announced address, or if it does not reply there, the address at which it replies.
     pub fn current_address(&self) -> Option<&Address> {
         match self.replies_at() {
             Some(Target::Tcp(address)) if self.replies_at() != self.target.as_ref() => Some(address),
@@ -132,91 +131,92 @@ impl Member {
         }
     }
 
-    /// Its reply to `CLUSTER NODES`.
+    /// The node's reply to `CLUSTER NODES`.
     pub fn cluster_nodes(&self) -> Option<&ClusterNodes> {
         self.snapshot.as_ref()?.cluster_nodes.as_ref().ok()
     }
 
-    /// Whether its node table has probably changed since it was read.
+    /// Whether the member's node table has probably changed since it was read.
     #[doc(hidden)]
     pub fn has_outdated_table(&self) -> bool {
         self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_table_outdated)
     }
 
-    /// The last pong of each peer that it flags or has no link to, ascending by id.
+    /// The last pong of each peer that the node flags or has no link to, ascending by id.
     #[doc(hidden)]
     pub fn last_pongs(&self) -> &[(NodeId, WallTime)] {
         let shared = self.snapshot.as_ref().and_then(|snapshot| snapshot.shared_pongs.as_deref());
         self.cluster_nodes().map_or(&[], |reply| shared.unwrap_or(&reply.last_pongs))
     }
 
-    /// Its row in its own node table.
+    /// The member's row in its own node table.
     pub fn own_row(&self) -> Option<&NodeRow> {
         self.cluster_nodes().and_then(ClusterNodes::own_row)
     }
 
-    /// The row of a node in its node table.
+    /// The row of a node in this member's node table.
     pub fn row_of(&self, id: NodeId) -> Option<&NodeRow> {
         self.cluster_nodes()?.table.row(id)
     }
 
-    /// Whether it reports that its bus link to a peer is down.
+    /// Whether the node reports that its bus link to a peer is down.
     pub fn is_disconnected_from(&self, peer: NodeId) -> bool {
         self.cluster_nodes().is_some_and(|reply| reply.disconnected_peers.binary_search(&peer).is_ok())
     }
 
-    /// Its snapshot, if it replied to `INFO`.
+    /// The node's snapshot, if it replied to `INFO`.
     pub fn snapshot_with_info(&self) -> Option<&NodeSnapshot> {
         self.info().and(self.snapshot.as_deref())
     }
 
-    /// Its reply to `INFO`.
+    /// The node's reply to `INFO`.
     pub fn info(&self) -> Option<&Info> {
         self.snapshot.as_ref()?.info.as_deref().ok()
     }
 
-    /// Its reply to `CLUSTER INFO`.
+    /// The node's reply to `CLUSTER INFO`.
     pub fn cluster_info(&self) -> Option<&ClusterInfo> {
         self.snapshot.as_deref()?.cluster_info.as_ref().ok()
     }
 
-    /// The replication section of its `INFO`.
+    /// The replication section of the node's `INFO`.
     pub fn replication(&self) -> Option<&Replication> {
         self.snapshot.as_deref()?.replication.as_ref().ok()
     }
 
-    /// Its link to its primary, as it reports it.
+    /// The link of a replica to its primary, as the replica reports it.
     pub fn link(&self) -> Option<&PrimaryLink> {
         self.replication().and_then(|replication| replication.link.as_ref())
     }
 
-    /// Whether it reports that the link to its primary is up.
+    /// Whether the node reports that the link to its primary is up.
     pub fn is_link_up(&self) -> bool {
         self.link().is_some_and(|link| link.up)
     }
 
-    /// One of its settings.
+    /// The value of one of the node's settings.
     pub fn setting(&self, name: &str) -> Option<&str> {
         self.snapshot.as_ref()?.setting(name)
     }
 
-    /// Seconds from which a sync delay is a hold, also if a person has set it. A shorter one gathers replicas for one transfer.
+    /// A `repl-diskless-sync-delay` of at least this many seconds counts as a hold, which keeps replicas from copying the node. That
+    /// is so even if a person has set the value. A shorter delay only gathers replicas for one transfer.
     #[doc(hidden)]
     pub const SHORTEST_HOLD: u64 = 300;
 
-    /// The seconds by which it delays full syncs, if that is a hold.
+    /// The node's `repl-diskless-sync-delay` in seconds; `None` if the delay is too short to count as a hold.
     #[doc(hidden)]
     pub fn hold_seconds(&self) -> Option<u64> {
         self.setting("repl-diskless-sync-delay")?.parse().ok().filter(|delay| *delay >= Self::SHORTEST_HOLD)
     }
 
-    /// Whether it holds back its full syncs.
+    /// Whether the node holds back full syncs with a long `repl-diskless-sync-delay`.
     #[doc(hidden)]
     pub fn has_hold(&self) -> bool {
         self.hold_seconds().is_some()
     }
 
-    /// Whether one of its replicas waits for a full sync that has not begun.
+    /// Whether one of the node's replicas waits for a full sync that has not begun.
     #[doc(hidden)]
     pub fn has_replica_waiting_for_sync(&self) -> bool {
         self.snapshot.as_deref().is_some_and(NodeSnapshot::has_replica_waiting_for_sync)
@@ -230,43 +230,43 @@ impl Member {
         Some(Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?))
     }
 
-    /// Whether it reports that it has taken over the replication history of another primary.
+    /// Whether the node reports that it has taken over the replication history of another primary.
     #[doc(hidden)]
     pub fn was_promoted(&self) -> bool {
         self.is_primary() && self.replication().is_some_and(|replication| replication.second_offset.is_some())
     }
 
-    /// Number of its keys in all databases.
+    /// Number of the node's keys in all databases.
     pub fn keys(&self) -> Option<u64> {
         Some(self.snapshot.as_ref()?.count_keys()?.0)
     }
 
-    /// Its availability zone, if one is configured.
+    /// The node's availability zone, if one is configured.
     pub fn availability_zone(&self) -> Option<&str> {
         self.snapshot.as_ref()?.availability_zone()
     }
 
-    /// Why it has paused writes, if it has (Valkey 8.1 and later).
+    /// Why the node has paused writes, if it has (Valkey 8.1 and later).
     pub fn pause_reason(&self) -> Option<&str> {
         let info = self.info()?;
         info.text("paused_actions").filter(|actions| *actions != "none")?;
         Some(info.text("paused_reason").unwrap_or_default())
     }
 
-    /// Whether it reports that its last RDB save or AOF write has failed.
+    /// Whether the node reports that its last RDB save or AOF write has failed.
     #[doc(hidden)]
     pub fn has_failed_to_save(&self) -> bool {
         let has_failed = |field| self.info().and_then(|info| info.text(field)) == Some("err");
         has_failed("rdb_last_bgsave_status") || has_failed("aof_last_write_status")
     }
 
-    /// Whether it reports that it writes an AOF.
+    /// Whether the node reports that it writes an AOF.
     #[doc(hidden)]
     pub fn has_aof(&self) -> bool {
         self.info().and_then(|info| info.text("aof_enabled")) == Some("1")
     }
 
-    /// Its successful calls of these commands since it was started, by the last reading of `INFO commandstats`; 0 without one.
+    /// The node's successful calls of these commands since it was started, by the last reading of `INFO commandstats`; 0 without one.
     #[doc(hidden)]
     pub fn count_calls(&self, names: &[&str]) -> u64 {
         let all = self.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref());
@@ -274,7 +274,7 @@ impl Member {
         calls.fold(0, u64::saturating_add)
     }
 
-    /// The slots that have no owner in its node table, or one with the flag FAIL. Empty if it reported no table.
+    /// The slots that have no owner in the member's node table, or an owner with the flag FAIL. Empty if the member reported no table.
     #[doc(hidden)]
     pub fn find_slots_without_live_owner(&self) -> SlotSet {
         let Some(own) = self.cluster_nodes() else { return SlotSet::new() };
@@ -283,31 +283,32 @@ impl Member {
         SlotSet::all().difference(&SlotSet::union_of(owners.map(|row| &row.slots)))
     }
 
-    /// Whether it can be started at its address. It cannot if the address is lost, or if another server has it.
+    /// Whether the node can be started at its address. It cannot if the address is lost, or if another server has it.
     #[doc(hidden)]
     pub fn has_its_address(&self) -> bool {
         self.target.is_some() && self.replaced_by.is_none()
     }
 
-    /// Whether its server has this feature; `None` if it has reported no version.
+    /// Whether the server has this feature; `None` if it has reported no version.
     #[doc(hidden)]
     pub fn has_feature(&self, feature: Feature) -> Option<bool> {
         feature.is_in(self.info()?)
     }
 
-    /// The version of its server; `None` if it has not reported one.
+    /// The version of the server; `None` if it has not reported one.
     #[doc(hidden)]
     pub fn server_version(&self) -> Option<ServerVersion> {
         self.snapshot.as_ref()?.server_version()?.parse().ok()
     }
 
-    /// Whether it runs a script that blocks all other commands.
+    /// Whether the node runs a script that blocks all other commands.
     #[doc(hidden)]
     pub fn is_busy(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Busy(_)))
     }
 
-    /// The first word of the command that ends the script which blocks it. The server names that command in its error.
+    /// `FUNCTION` or `SCRIPT`: the word before `KILL` in the command that unblocks the node. The server names that command in its
+    /// `BUSY` error.
     #[doc(hidden)]
     pub fn find_script_kind(&self) -> &'static str {
         match self.query_error() {
@@ -316,29 +317,29 @@ impl Member {
         }
     }
 
-    /// Whether it is loading its dataset.
+    /// Whether the node is loading its dataset.
     pub fn is_loading(&self) -> bool {
         self.snapshot.as_deref().is_some_and(NodeSnapshot::is_loading)
     }
 
-    /// Slots that it claims as a primary in its own node table; `None` if it reported no table, or is a replica.
+    /// Slots that the node claims as a primary in its own node table; `None` if it reported no table, or is a replica.
     pub fn claimed_slots(&self) -> Option<&SlotSet> {
         let own_row = self.own_row()?;
         (own_row.role == Some(Role::Primary)).then_some(&own_row.slots)
     }
 
-    /// Whether it is a primary, with or without slots.
+    /// Whether the node is a primary, with or without slots.
     pub fn is_primary(&self) -> bool {
         self.role == Some(Role::Primary)
     }
 
-    /// Whether it is a primary with slots.
+    /// Whether the node is a primary with slots.
     pub fn owns_slots(&self) -> bool {
         !self.slots.is_empty() && self.is_primary()
     }
 
-    /// Number of its function libraries. `None` if it does not report them (before Redis 7.0), or may not have all of them yet:
-    /// they are part of the dataset that it loads, or copies from its primary.
+    /// Number of the node's function libraries. `None` if it does not report them (before Redis 7.0), or may not have all of them
+    /// yet: they are part of the dataset that it loads, or copies from its primary.
     #[doc(hidden)]
     pub fn count_function_libraries(&self) -> Option<u64> {
         let has_dataset = !self.is_loading() && (self.is_primary() || self.is_link_up());
@@ -349,7 +350,7 @@ impl Member {
     }
 }
 
-/// Writes its label.
+/// Writes the label of the node.
 impl fmt::Display for Member {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.label)

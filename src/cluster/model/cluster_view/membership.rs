@@ -36,7 +36,7 @@ pub struct SeedAddress {
 /// Where the configuration locates the cluster.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterSeeds {
-    /// Addresses of its seeds.
+    /// Addresses of the cluster's seeds.
     pub addresses: Vec<SeedAddress>,
     /// Node ids of each other configured cluster. Two clusters that were merged and separated again still know each
     /// other's nodes: if the seeds reply and do not lead to such a node, it is left to the other cluster.
@@ -52,14 +52,14 @@ pub struct NonMember {
     pub id: NodeId,
     /// Number of nodes in its node table, itself included.
     pub node_count: usize,
-    /// Whether it is alone in its table and owns no slots: it forms no cluster.
+    /// Whether the node is alone in its table and owns no slots: it forms no cluster.
     pub is_alone: bool,
-    /// Whether it has the address of a configured seed.
+    /// Whether the node has the address of a configured seed.
     pub is_seed: bool,
-    /// The slots that it claims.
+    /// The slots that the node claims.
     #[doc(hidden)]
     pub slots: SlotSet,
-    /// Its replies `CLUSTERDOWN` since it started.
+    /// The number of `CLUSTERDOWN` errors that the node has returned since its start.
     #[doc(hidden)]
     pub refused_requests: u64,
 }
@@ -67,9 +67,7 @@ pub struct NonMember {
 /// Which nodes belong to the cluster, and whether it is another cluster than before.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Membership {
-    /// Ids of the members, as far as node tables contain them.
     pub(super) ids: BTreeSet<NodeId>,
-    /// Nodes that reply and are not members.
     pub(super) non_members: Vec<NonMember>,
     /// Whether the seeds lead to another cluster than in the previous poll.
     pub(super) is_other_cluster: bool,
@@ -217,7 +215,8 @@ fn is_known(known: &[&Member], id: NodeId) -> bool {
     known.binary_search_by_key(&id, |member| member.id).is_ok()
 }
 
-/// Keeps the nodes whose table is that of the previous cluster. `replying` are those of its `known` members that reply.
+/// Keeps the nodes whose table is that of the previous cluster. `known` are the members of that cluster, and `replying` are the known
+/// members that reply.
 fn keep_previous_cluster<'a>(
     mut nodes: Vec<ReplyingNode<'a>>,
     replying: &[ReplyingNode<'a>],

@@ -109,8 +109,9 @@ impl ClusterView {
     }
 }
 
-/// The slots that a primary imports, and whose present owner it has missed, each with that owner. A node ignores what its peers
-/// report about a slot that it imports. So after a failover of the source, it lists the former primary as the owner, or none.
+/// The slots that a primary imports and whose present owner it does not know, each with that owner. A node ignores what its peers
+/// report about a slot that it imports. So after a failover of the source, the importing node lists the former primary as the owner,
+/// or no owner.
 pub fn find_hidden_owners<'a>(view: &'a ClusterView, target: &Member) -> Vec<(u16, &'a Member)> {
     if !target.is_primary() {
         return Vec::new();

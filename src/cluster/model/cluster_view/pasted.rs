@@ -1,4 +1,4 @@
-//! The view of replies that were pasted. Most nodes have no snapshot there, and that says nothing about them.
+//! The cluster view of replies that were pasted. Most nodes have no snapshot in such a view, which does not mean that they are down.
 
 use std::sync::Arc;
 

@@ -15,14 +15,14 @@ const MIN_WAIT: f64 = 30.0;
 /// The longest time that peers get to flag a node, in seconds.
 const MAX_WAIT: f64 = 60.0;
 
-/// What the peers of a node report about their bus links to it.
+/// What the peers of a node report about their bus links to that node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PeerContact {
-    /// The peers that have a link to it, and miss no pong.
+    /// The number of peers that have a link to the node, and miss no pong.
     pub reaching: usize,
-    /// The peers that flag it, have no link to it, or wait for a pong.
+    /// The number of peers that flag the node, have no link to it, or wait for its pong.
     pub missing: usize,
-    /// The peers that have not pinged the node since their clocks were set back. That happens to healthy nodes, too.
+    /// The number of peers that have not pinged the node since their clocks were set back. That happens to healthy nodes, too.
     pub undecided: usize,
     /// The shortest time for which one of the `missing` peers has had no pong, in seconds.
     pub silence: Option<f64>,
@@ -52,7 +52,7 @@ impl PeerContact {
 }
 
 impl Member {
-    /// Whether it reports a pong or its own start in the future.
+    /// Whether the node reports a pong or its own start in the future, which shows that its clock was set back.
     #[doc(hidden)]
     pub fn has_clock_set_back(&self) -> bool {
         let uptime = self.info().and_then(|info| info.text("uptime_in_seconds"));
@@ -118,7 +118,7 @@ pub(super) fn is_lost_to_peers(view: &ClusterView, member: &Member, was_lost: bo
 
     match contact.silence {
         Some(silence) => silence >= (WAIT_IN_TIMEOUTS * view.node_timeout()).clamp(MIN_WAIT, MAX_WAIT),
-        // These peers cannot time the silence either, so waiting for them is useless.
+        // Peers whose clocks were set back cannot measure the silence either, so waiting for their flags is useless.
         None => view.members.iter().any(Member::has_clock_set_back),
     }
 }

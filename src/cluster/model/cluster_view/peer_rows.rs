@@ -7,7 +7,7 @@ use itertools::Itertools;
 use super::{ClusterView, Member, ReportedTable};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 
-/// Number of different rows about one node with which a further row is compared.
+/// To share the position of an equal row, a row is compared with at most this many earlier rows about the same node.
 const MAX_COMPARED: usize = 4;
 /// The position of a row that a table lacks.
 const MISSING: RowPosition = RowPosition { table: u32::MAX, row: u32::MAX };
@@ -40,7 +40,8 @@ impl RowIndex {
             for ((row, line), (_, member)) in pairs.filter_map(itertools::EitherOrBoth::both) {
                 let mut position = RowPosition { table: number as u32, row: line };
 
-                // The row takes the position of an equal one. Otherwise it is remembered, while there is a free place.
+                // If an equal row is known, its position is used. Otherwise this row is remembered for later comparisons, unless
+                // `MAX_COMPARED` rows are remembered already.
                 match known[*member]
                     .iter_mut()
                     .find(|at| view.find_row_at(**at).is_none_or(|other| other == row))

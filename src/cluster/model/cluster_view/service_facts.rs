@@ -1,5 +1,5 @@
-//! Determines which facts about its service hold for a cluster: what the configuration sets, else what the replies show,
-//! else the row of the service.
+//! Determines the facts about the service of a cluster. Each fact is taken from the configuration, else from the replies, else from
+//! the service's row in the table of services.
 
 use std::sync::Arc;
 

@@ -69,7 +69,8 @@ impl ServiceSigns {
             is_loading: member.is_loading(),
             is_refusing,
             allows_reads: is_refusing && member.setting("cluster-allow-reads-when-down") == Some("yes"),
-            // Handovers and atomic migrations pause writes for milliseconds.
+            // Handovers and atomic migrations pause writes for milliseconds. So a pause counts only if it comes from CLIENT PAUSE, or
+            // if the previous poll showed a pause, too.
             is_paused: member.pause_reason().is_some_and(|reason| {
                 reason == "client_pause" || before.is_some_and(|before| before.pause_reason().is_some())
             }),
@@ -123,7 +124,7 @@ impl ServiceSigns {
                 .then_some(OutageReason::Unreachable);
         }
 
-        // While a peer is connected to it, only the exporter is sent to the wrong place.
+        // While a peer is connected to the owner, the owner runs, and only the exporter has a wrong address for it.
         let has_lost_address = owner.target.is_none() || owner.replaced_by.is_some();
         if has_lost_address && view.count_connected_peers(owner.id) == 0 {
             Some(OutageReason::Gone)
@@ -142,7 +143,6 @@ impl ServiceSigns {
 }
 
 impl ClusterView {
-    /// The signs of a member that the replies show.
     #[doc(hidden)]
     pub fn find_signs(&self, member: &Member) -> ServiceSigns {
         self.index_of(member.id).and_then(|index| self.signs.get(index)).copied().unwrap_or_default()
@@ -213,8 +213,8 @@ fn is_unreachable(member: &Member) -> bool {
     }
 }
 
-/// Whether a node has run since before a time. If all hosts refused the exporter then, a firewall or a proxy did, and clients
-/// may have been served.
+/// Whether any node has been running since before `since`. If all hosts refused the exporter at that time, a firewall or a proxy
+/// caused the refusals, and clients may have been served.
 pub fn has_kept_running(view: &ClusterView, since: MonotonicTime) -> bool {
     let mut uptimes = view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
     uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0)

@@ -7,7 +7,6 @@ use super::{ClusterView, Member};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::grouping::group_by;
 
-/// Sets the shard of each member.
 pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterView>) {
     for (primary, mut indices) in
         group_by(0..view.members.len(), |index| primary_of_shard(&view.members[*index]))

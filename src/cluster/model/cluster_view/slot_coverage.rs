@@ -31,7 +31,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Coverage before any node has replied: all owners are unreachable.
+    /// The coverage before any node has replied: all owners are unreachable.
     pub(super) fn unknown() -> Self {
         Self { owner_unreachable: SlotSet::all(), ..Self::default() }
     }
@@ -83,7 +83,6 @@ impl Coverage {
         Self { unassigned: SlotSet::all().difference(&known), ..coverage }
     }
 
-    /// Selects the set to which the slots of an owner belong, by its state.
     fn select_set(&mut self, outage: Option<OutageReason>) -> &mut SlotSet {
         match outage {
             None => &mut self.covered,

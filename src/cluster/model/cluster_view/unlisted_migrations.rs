@@ -14,8 +14,8 @@ impl ClusterView {
     /// Finds the migrations of primaries whose log cannot be read. The `listed` migrations are left out, because the log of their
     /// other node has them.
     ///
-    /// There is one migration for each target that replies. Both ends are known only while there is a single migration. A primary
-    /// that does not reply is taken for the missing end, if it is the only such primary.
+    /// There is one migration for each target that replies, or for each source if no target does. Both ends are known only while
+    /// there is a single migration. A primary that does not reply is taken for the missing end, if it is the only such primary.
     pub(super) fn unlisted_migrations(&self, listed: &[OpenMigration]) -> Vec<OpenMigration> {
         let listed = listed.iter().flat_map(|open| [open.source, open.target]).flatten().collect_vec();
         let mut sources = Vec::new();

@@ -44,7 +44,6 @@ pub enum ErrorCause {
     UnknownAuthority,
     /// The exporter does not trust the server's certificate for another reason than its dates.
     UntrustedCertificate,
-    /// The server's certificate has expired.
     CertificateExpired,
     /// The server speaks TLS, and that failed for another reason.
     TlsFailed,
@@ -52,7 +51,6 @@ pub enum ErrorCause {
     MistypedSecret,
     /// The exporter sent a password to a server that has none.
     PasswordUnwanted,
-    /// The server requires a password.
     PasswordRequired,
     /// The server refused user name and password.
     WrongPassword,
@@ -62,13 +60,9 @@ pub enum ErrorCause {
     PermissionMissing,
     /// All connections of the server are in use (`maxclients`).
     ConnectionLimit,
-    /// The server is a Sentinel.
     Sentinel,
-    /// The server is a proxy.
     Proxy,
-    /// The server is not in cluster mode.
     NoClusterMode,
-    /// The server speaks HTTP.
     HttpServer,
     /// The server speaks neither the Redis protocol nor HTTP.
     OtherProtocol,
@@ -94,7 +88,6 @@ impl ErrorCause {
         }
     }
 
-    /// The cause of an error of a socket.
     pub fn from_io_error(error: &io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::ConnectionRefused => Self::ConnectionRefused,
@@ -224,13 +217,13 @@ impl ErrorCause {
 /// The error of a query together with its cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClassifiedError {
-    /// What is shown.
+    /// The error that people read.
     pub error: QueryError,
-    /// What decisions depend on.
+    /// The cause, on which checks and advice depend.
     pub cause: ErrorCause,
 }
 
-/// For errors of which only the kind is known.
+/// Classifies an error of which only the kind is known.
 impl From<QueryError> for ClassifiedError {
     fn from(error: QueryError) -> Self {
         Self { cause: ErrorCause::from_kind(&error), error }
@@ -238,7 +231,6 @@ impl From<QueryError> for ClassifiedError {
 }
 
 impl QueryError {
-    /// Adds the cause.
     #[doc(hidden)]
     pub fn with_cause(self, cause: ErrorCause) -> ClassifiedError {
         ClassifiedError { error: self, cause }

@@ -11,8 +11,8 @@ impl QueryError {
         read_cause(self).is_login_failure()
     }
 
-    /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. Not if that is out of date: then
-    /// no client accepts it.
+    /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. An expired certificate does not
+    /// count, because no client accepts it.
     pub fn is_tls_setup_failure(&self) -> bool {
         read_cause(self).is_tls_setup_failure()
     }

@@ -2,20 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The command that removed the keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FlushCommand {
     /// FLUSHALL, which also overwrites the RDB file of a server with save points.
     FlushAll,
-    /// FLUSHDB.
     FlushDb,
-    /// CONFIG RESETSTAT has erased which of them it was.
+    /// The command is not known, because CONFIG RESETSTAT has erased its counter.
     Unknown,
 }
 
 impl FlushCommand {
-    /// Its name; `None` if it is not known.
+    /// The name of the command; `None` if it is not known.
     pub fn name(self) -> Option<&'static str> {
         match self {
             Self::FlushAll => Some("FLUSHALL"),

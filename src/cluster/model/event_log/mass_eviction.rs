@@ -30,7 +30,7 @@ impl EvictionCause {
         format!("{share} of the keys evicted by {node}, because {}", self.describe_reason())
     }
 
-    /// The words that follow "because".
+    /// Describes the cause, as the words after "because".
     #[doc(hidden)]
     pub fn describe_reason(self) -> String {
         match self {
@@ -53,7 +53,7 @@ impl EvictionCause {
         }
     }
 
-    /// Its name in JSON: the kind of buffer, `maxmemory`, `larger_values` or `unknown`.
+    /// The name of the cause in JSON: the kind of buffer, `maxmemory`, `larger_values` or `unknown`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Buffers { kind, .. } => kind.as_str(),
@@ -64,7 +64,6 @@ impl EvictionCause {
     }
 }
 
-/// A mass eviction on one primary.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MassEviction {
     pub node: NodeId,
@@ -77,7 +76,7 @@ pub struct MassEviction {
 }
 
 impl MassEviction {
-    /// A sentence without its full stop.
+    /// Describes the eviction in one sentence, without a full stop.
     pub fn describe(&self) -> String {
         self.cause.describe(&self.label, self.share)
     }

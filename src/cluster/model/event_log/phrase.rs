@@ -1,4 +1,5 @@
-//! The words for an event that is no change of a finding. Pages emphasise their parts, and records and the log show them as text.
+//! Describes events other than the opening or closing of a finding. A description consists of parts, which pages emphasise
+//! differently. Incident records and the log show it as plain text.
 
 use std::fmt;
 
@@ -11,7 +12,6 @@ use crate::model::plural::format_count;
 /// Maximum number of nodes or subjects that one line names.
 pub const MAX_NAMED: usize = 4;
 
-/// A part of a phrase.
 pub enum Part {
     /// Words of the exporter.
     Words(String),
@@ -23,7 +23,6 @@ pub enum Part {
     Quoted(String),
 }
 
-/// One line about an event.
 pub struct Phrase(pub Vec<Part>);
 
 impl fmt::Display for Phrase {

@@ -13,9 +13,9 @@ use crate::model::time::MonotonicTime;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RestartSign {
-    /// The memory of the process had grown within a minute, from so many bytes.
+    /// The memory of the process had grown within a minute. The value is its size before the growth, in bytes.
     MemoryGrew(u64),
-    /// The process used most of the memory of its host, which has so many bytes.
+    /// The process used most of the memory of its host. The value is the memory of the host, in bytes.
     HostMemoryFull(u64),
     /// The process had a child process, which needs a copy of each page that is written.
     Fork,
@@ -50,7 +50,7 @@ impl RestartSign {
 /// What a process showed at its last reply.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LastSeen {
-    /// Time of that poll.
+    /// Time of the poll with the last reply.
     pub at: MonotonicTime,
     pub was_owner: bool,
     /// Seconds for which the process had run.
@@ -61,7 +61,6 @@ pub struct LastSeen {
     pub maxmemory: Option<u64>,
 }
 
-/// A restart of one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Restart {
     pub node: NodeId,
@@ -81,7 +80,8 @@ impl Restart {
         self.seen_at >= first && end.seconds_since(self.last_seen.at) > 0.001
     }
 
-    /// The words that follow "restarted"; none without a sign. They name no cause, because a clean stop can follow each sign.
+    /// Describes the sign, as the words after "restarted"; empty without a sign. The words name no cause, because a clean stop can
+    /// follow each sign.
     pub fn describe_cause(&self) -> &'static str {
         match self.sign {
             Some(RestartSign::MemoryGrew(_)) => " after its memory had grown",

@@ -15,7 +15,6 @@ pub const CLIENT_PAUSE: &str = "client|pause";
 /// Ends a sentence about work during which the thread was mostly not on a CPU.
 pub const LACK_OF_CPU: &str = "but got little CPU time: a CPU limit, a busy host or swap can cause that";
 
-/// What blocked a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StallCause {
@@ -23,9 +22,7 @@ pub enum StallCause {
     Command(Box<str>),
     /// The start of a child process that writes a snapshot.
     Fork,
-    /// The removal of expired keys.
     Expiry,
-    /// The eviction of keys.
     #[serde(skip)]
     Eviction,
     /// A write to the AOF while the disk was still busy.
@@ -39,7 +36,7 @@ pub enum StallCause {
 }
 
 impl StallCause {
-    /// The subject of a sentence.
+    /// Names the cause, as the subject of a sentence.
     pub fn describe(&self) -> String {
         match self {
             Self::Command(name) => format_command(name),
@@ -98,7 +95,6 @@ impl From<StoredStall> for Stall {
     }
 }
 
-/// A stall of one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "StoredStall", into = "StoredStall")]
 pub struct Stall {

@@ -1,4 +1,4 @@
-//! A number of a server that rose when a finding opened. It is an observation, and need not be the cause.
+//! A statistic of a server that rose when a finding opened. The rise is an observation, and need not be the cause.
 
 use std::sync::Arc;
 
@@ -11,7 +11,6 @@ use crate::model::formats::{
 /// The heading of the changes on pages and in records.
 pub const CHANGED_AT_SAME_TIME: &str = "Changed at the same time";
 
-/// The unit of the two values of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeUnit {
@@ -23,14 +22,14 @@ pub enum ChangeUnit {
     Count,
 }
 
-/// A number of one node, five to ten minutes before a finding and when it opened.
+/// A statistic of one node with two values: five to ten minutes before a finding, and when the finding opened.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Change {
     /// The label of the node.
     pub node: Arc<str>,
     /// The field of INFO or CLUSTER INFO.
     pub field: String,
-    /// The name of the number within a sentence: `evictions`.
+    /// The name of the statistic within a sentence: `evictions`.
     pub words: String,
     pub unit: ChangeUnit,
     pub before: f64,

@@ -16,7 +16,7 @@ pub enum Fluctuation {
 }
 
 impl Fluctuation {
-    /// The kind of a rate over the last minute, by the same rate since the previous reply.
+    /// Classifies a rate over the last minute. It is ongoing if `latest`, the rate since the previous reply, is at least half as high.
     pub fn from_rates(last_minute: f64, latest: Option<f64>) -> Self {
         if latest.is_some_and(|latest| latest >= last_minute / 2.0) {
             Self::OngoingRate
@@ -25,7 +25,7 @@ impl Fluctuation {
         }
     }
 
-    /// Whether the value needs two replies.
+    /// Whether the value is a rate, which can only be computed from two replies.
     pub fn is_rate(self) -> bool {
         matches!(self, Self::MinuteRate | Self::OngoingRate)
     }

@@ -8,9 +8,8 @@ use crate::model::cluster_nodes::NodeId;
 /// Nodes that have the same problem.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NodeGroup {
-    /// The nodes.
     pub nodes: BTreeSet<NodeId>,
-    /// Whether they are all nodes of a zone or a host.
+    /// Whether the group consists of all nodes of a zone or a host.
     pub is_place: bool,
     /// The zone or host of the nodes, or else their number: `zone b`, `10 of 30 nodes`.
     pub name: String,

@@ -1,4 +1,5 @@
-//! The roles that code reads, as opposed to those that only the templates of steps read.
+//! The names of the roles that code reads. A role is a placeholder in the steps of a runbook, such as `REPLICA`, that a finding fills
+//! with nodes or words. Roles that only the templates of steps read have no constant here.
 
 /// The role of failed primaries whose slots are served without them, and that must not start with their old files.
 pub const ABANDONED: &str = "ABANDONED";

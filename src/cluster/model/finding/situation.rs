@@ -1,4 +1,5 @@
-//! The situations that code reads, as opposed to those that only select steps.
+//! The names of the situations that code reads. A situation selects the section of a runbook with the steps for a finding. Situations
+//! that only select steps have no constant here.
 
 /// The situation of `node_failed` that has the steps for nodes which are away together.
 pub const AWAY_TOGETHER: &str = "nodes_are_away_together";

@@ -4,7 +4,7 @@ use super::Finding;
 use crate::model::cluster_view::ClusterView;
 
 impl Finding {
-    /// Adds whole sentences after those that it has. They do not repeat the headline.
+    /// Appends whole sentences to the summary. The sentences must not repeat the headline.
     #[must_use]
     #[doc(hidden)]
     pub fn with_details(mut self, sentences: impl AsRef<str>) -> Self {
@@ -17,7 +17,7 @@ impl Finding {
         self
     }
 
-    /// Replaces its whole text with a headline.
+    /// Replaces the headline and the whole summary with this headline.
     #[must_use]
     #[doc(hidden)]
     pub fn with_headline(self, headline: impl Into<String>) -> Self {

@@ -119,7 +119,6 @@ impl InfoLayout {
         hasher.finish()
     }
 
-    /// The key of a line.
     fn name_at(&self, line: u32) -> &[u8] {
         let key = self.keys[line as usize];
         &self.text.as_bytes()[key.key as usize..key.colon as usize]
@@ -172,7 +171,6 @@ fn copy_value(text: &[u8], values: &mut Vec<u8>) -> usize {
     length
 }
 
-/// The values of a text, concatenated.
 #[derive(Default)]
 pub(super) struct Values {
     pub(super) text: String,

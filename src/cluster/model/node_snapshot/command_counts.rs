@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::model::command_kinds::CommandName;
 use crate::model::info::{Info, InfoLayout, parse_digits};
 
-/// The beginning of the key of each line.
+/// The prefix of each key in INFO commandstats.
 const PREFIX: &str = "cmdstat_";
 
 /// Stands for a field that a line lacks. An `Option` for each field would double the memory.
@@ -14,13 +14,13 @@ const MISSING: u64 = u64::MAX;
 /// A field in the line of a command, in the order of `CallCounts::parse`.
 #[derive(Clone, Copy, Debug)]
 pub enum CallField {
-    /// `calls`: those that ran, with or without an error.
+    /// `calls`: the calls that ran, with or without an error.
     Calls,
-    /// `usec`: their time in microseconds.
+    /// `usec`: the total time of the calls in microseconds.
     Micros,
-    /// `rejected_calls`: those that the server refused or redirected before they ran. Redis 6.2 and later.
+    /// `rejected_calls`: the calls that the server refused or redirected before they ran. Redis 6.2 and later.
     Rejected,
-    /// `failed_calls`: those that ran and returned an error. Redis 6.2 and later.
+    /// `failed_calls`: the calls that ran and returned an error. Redis 6.2 and later.
     Failed,
 }
 
@@ -120,7 +120,7 @@ pub struct CommandCounts {
 #[derive(Debug)]
 struct CommandList {
     layout: Arc<InfoLayout>,
-    /// The first line of a command. A recorded reply can have other sections, too.
+    /// The number of the first line of the reply that is about a command. A recorded reply can have other sections, too.
     first_line: usize,
     names: Box<[CommandName]>,
 }

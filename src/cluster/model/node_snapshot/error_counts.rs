@@ -13,7 +13,7 @@ pub(super) const STOPPED: &str = "errorstat_ERRORSTATS_DISABLED";
 #[derive(Clone, Debug, Default)]
 pub struct ErrorCounts {
     by_code: Arc<[(Cow<'static, str>, u64)]>,
-    /// Whether a code without an entry has not occurred.
+    /// Whether the server counts all errors by code, so that a code without an entry has not occurred.
     is_complete: bool,
 }
 
@@ -33,7 +33,6 @@ impl ErrorCounts {
         Self { by_code: by_code.into(), is_complete }
     }
 
-    /// Whether the server counts all errors by code.
     pub fn is_complete(&self) -> bool {
         self.is_complete
     }
@@ -54,8 +53,8 @@ impl ErrorCounts {
     }
 }
 
-/// The error replies that a node had counted when the exporter first saw it. They contain those to earlier runs of the exporter, so the
-/// metrics leave them out. Prometheus would otherwise see all these errors at once after each restart.
+/// The error replies that a node had counted when the exporter first saw it. These include errors that earlier runs of the exporter
+/// caused, so the metrics subtract them. Prometheus would otherwise see all these errors at once after each restart.
 #[derive(Clone, Debug)]
 pub struct EarlierErrors {
     pub total: u64,

@@ -15,13 +15,13 @@ impl NodeSnapshot {
         LISTENERS.iter().map_while(|field| self.text(field))
     }
 
-    /// Whether the server reports no resident memory. On Linux it reads that from a file, so it has none while it can open no file.
+    /// Whether the server reports no resident memory. On Linux the server reads that value from a file, so the value is missing while
+    /// the server is out of file descriptors.
     #[doc(hidden)]
     pub fn lacks_resident_memory(&self) -> bool {
         self.unsigned("used_memory_rss") == Some(0)
     }
 
-    /// Whether the newest probe has failed.
     #[doc(hidden)]
     pub fn has_failed_probe(&self) -> bool {
         matches!(self.connection_probe, ConnectionProbe::Failed { .. })
@@ -42,9 +42,9 @@ pub enum ConnectionProbe {
     Succeeded(Option<Duration>),
     /// The node did not take the connection.
     Failed {
-        /// Why not.
+        /// Why the probe failed.
         error: QueryError,
-        /// The cause of that error.
+        /// The cause of `error`.
         cause: ErrorCause,
         /// Number of probes that have failed in a row.
         failures: u32,

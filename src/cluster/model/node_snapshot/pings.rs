@@ -5,7 +5,6 @@ use crate::model::time::MonotonicTime;
 /// Seconds from which a wait is a stall, unless `node_response_seconds` is lower.
 pub const SHORTEST_STALL: f64 = 0.25;
 
-/// The PINGs to one node.
 #[derive(Clone, Debug, Default)]
 pub struct Pings {
     /// The number of PINGs since the first connection.
@@ -41,7 +40,6 @@ pub struct Wait {
 }
 
 impl Wait {
-    /// Its length.
     pub fn seconds(&self) -> f64 {
         self.end.seconds_since(self.start)
     }

@@ -17,7 +17,7 @@ pub struct SettingIndex {
 }
 
 impl SettingIndex {
-    /// `parse_lines` splits a text of lines `name:value`.
+    /// Builds the index. `parse_lines` parses a text whose lines have the form `name:value`.
     pub(crate) fn new(settings: Settings, parse_lines: impl FnOnce(&str) -> Info) -> Self {
         let pairs = settings.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let lines =

@@ -14,7 +14,7 @@ use crate::model::slots::SlotSet;
 use crate::model::time::{WallClock, WallTime};
 
 impl NodeSnapshot {
-    /// The error replies since its start that are no redirects.
+    /// The number of error replies since the server's start, without redirects.
     #[doc(hidden)]
     pub fn count_errors_without_redirects(&self) -> u64 {
         let redirects = REDIRECTS.iter().filter_map(|code| self.error_counts.get(code));
@@ -26,7 +26,7 @@ impl NodeSnapshot {
         self.cluster_nodes.as_ref().ok().map(|reply| reply.myself)
     }
 
-    /// Whether its node table is from an earlier poll, as most are in a large cluster.
+    /// Whether the node table is from an earlier poll, as most are in a large cluster.
     #[doc(hidden)]
     pub fn has_old_table(&self) -> bool {
         self.cluster_nodes.as_ref().is_ok_and(|reply| reply.queried_at < self.queried_at)
@@ -47,7 +47,7 @@ impl NodeSnapshot {
         self.info.as_ref().ok()?.unsigned(field)
     }
 
-    /// Whether one of its replicas waits for a full sync that has not begun.
+    /// Whether one of the node's replicas waits for a full sync that has not begun.
     #[doc(hidden)]
     pub fn has_replica_waiting_for_sync(&self) -> bool {
         let mut replicas = self.replication.iter().flat_map(|replication| &replication.replicas);
@@ -88,7 +88,8 @@ impl NodeSnapshot {
         }
     }
 
-    /// Lets the polls that reuse its node table share the pongs. In a partition of 1000 nodes, each copy of them takes 16 MB.
+    /// Moves the pong times of the node table into `shared_pongs`, so that the polls that reuse the table share them. In a partition
+    /// of 1000 nodes, each copy of these times takes 16 MB.
     #[doc(hidden)]
     pub fn share_pongs(&mut self) {
         if let Some(reply) = self.cluster_nodes.as_mut().ok().filter(|reply| !reply.last_pongs.is_empty()) {

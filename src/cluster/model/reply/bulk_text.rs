@@ -1,4 +1,4 @@
-//! A text that is arriving, and what is kept of it.
+//! Collects a bulk string while it arrives, and drops the lines of INFO about error codes that are not the server's own.
 
 use std::sync::LazyLock;
 
@@ -19,14 +19,14 @@ static ERROR_LINE: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("errorsta
 pub(super) struct BulkText {
     text: Vec<u8>,
     missing: usize,
-    /// Where the last line begins; `None` if no line is dropped.
+    /// Where the last line begins in `text`; `None` if the text cannot be INFO, so that no line is dropped.
     line_start: Option<usize>,
     /// Sum of the dropped counts.
     other_errors: u64,
 }
 
 impl BulkText {
-    /// Creates a text of this length. Only a whole reply can be INFO.
+    /// Begins a text of `length` bytes. Lines are dropped only if `is_whole_reply`, because an element of an array cannot be INFO.
     pub(super) fn new(length: usize, is_whole_reply: bool) -> Self {
         Self {
             text: Vec::with_capacity(length.min(MAX_RESERVED)),
@@ -36,17 +36,15 @@ impl BulkText {
         }
     }
 
-    /// Number of bytes that have not arrived.
     pub(super) fn missing(&self) -> usize {
         self.missing
     }
 
-    /// Number of bytes that are kept.
     pub(super) fn memory(&self) -> usize {
         self.text.len()
     }
 
-    /// Takes what belongs to it from the beginning of `input`.
+    /// Consumes the bytes that belong to this text from the beginning of `input`.
     pub(super) fn take_from(&mut self, input: &mut &[u8]) {
         let (mut part, rest) = input.split_at(self.missing.min(input.len()));
         *input = rest;
@@ -76,7 +74,7 @@ impl BulkText {
         self.text.extend_from_slice(part);
     }
 
-    /// The complete text.
+    /// Returns the complete text, with the line `errorstat_other` if counts were dropped.
     pub(super) fn finish(mut self) -> Vec<u8> {
         if self.other_errors > 0 {
             self.text.extend(format!("errorstat_other:count={}\r\n", self.other_errors).bytes());
@@ -87,7 +85,7 @@ impl BulkText {
 
 /// The count in a line `errorstat_CODE:count=1` whose code is none of the server's own.
 fn parse_other_error(line: &[u8]) -> Option<u64> {
-    // Shows that the server has stopped counting.
+    // With this code, a server shows that it has stopped counting errors by code.
     const DISABLED: &str = "ERRORSTATS_DISABLED";
     let line = String::from_utf8_lossy(line.strip_prefix(b"errorstat_")?);
     let (code, count) = line.trim_end().rsplit_once(":count=")?;

@@ -13,7 +13,7 @@ const MAX_TEXT_BYTES: usize = 256 << 20;
 /// Longest status or error, in bytes.
 const MAX_LINE_BYTES: usize = 16 << 20;
 
-/// Nested arrays. Servers send four.
+/// Maximum depth of nested arrays. The replies of servers have up to four levels.
 const MAX_DEPTH: usize = 16;
 
 /// Decodes replies in RESP2 from pieces of any length.
@@ -41,7 +41,7 @@ pub enum DecodeError {
 }
 
 impl ReplyDecoder {
-    /// Creates a decoder for replies that may need so many bytes of memory together.
+    /// Creates a decoder whose replies may together take up to `memory_limit` bytes.
     pub fn new(memory_limit: usize) -> Self {
         Self {
             memory_limit,
@@ -53,7 +53,7 @@ impl ReplyDecoder {
         }
     }
 
-    /// Creates a decoder that never takes a text for INFO, and whose texts have only the limit of the memory.
+    /// Creates a decoder for the values of keys. It keeps each text byte for byte, and only `memory_limit` limits the length of a text.
     #[doc(hidden)]
     pub fn for_values(memory_limit: usize) -> Self {
         Self { reads_values: true, ..Self::new(memory_limit) }
@@ -115,8 +115,8 @@ impl ReplyDecoder {
         Ok(Some(Cow::Owned(line)))
     }
 
-    /// The reply that a line is; `None` if the line begins a text or an array. A text in an array is taken from `input` at once if it
-    /// is complete: such texts are many and short.
+    /// Decodes the first line of a reply. Returns the reply if it is complete, and `None` if its text or its elements must still be
+    /// read. A text in an array is taken from `input` at once if all of it has arrived, because such texts are many and short.
     fn begin_reply(&mut self, line: &[u8], input: &mut &[u8]) -> Result<Option<Reply>, DecodeError> {
         let (kind, rest) = line.split_first().ok_or(DecodeError::Malformed)?;
         let number = parse_integer(rest).ok_or(DecodeError::Malformed);
@@ -158,11 +158,13 @@ impl ReplyDecoder {
         }))
     }
 
-    /// Adds a reply to the array that it belongs to. Returns it if it belongs to none, or the array that it completes.
+    /// Adds a reply to the innermost open array. Returns the outermost reply once that is complete, and `None` while an array still
+    /// lacks elements.
     fn add_to_arrays(&mut self, mut reply: Reply) -> Option<Reply> {
         while let Some((items, missing)) = self.arrays.last_mut() {
             if items.len() == items.capacity() {
-                // Grows with what has arrived, and never beyond the length that counts towards the limit.
+                // The array grows with the elements that have arrived, and never beyond its announced length, which counts towards
+                // the limit.
                 items.reserve_exact(items.len().max(16).min(*missing));
             }
 
@@ -181,7 +183,7 @@ impl ReplyDecoder {
         self.memory = self.memory.saturating_add(bytes);
     }
 
-    /// Fails if the limit is exceeded with so many more bytes.
+    /// Fails if `more` additional bytes would exceed the memory limit.
     fn check_memory(&self, more: usize) -> Result<(), DecodeError> {
         let text = self.text.as_ref().map_or(0, BulkText::memory);
         let used = self.memory.saturating_add(self.line.len()).saturating_add(text).saturating_add(more);

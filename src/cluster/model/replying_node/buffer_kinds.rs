@@ -8,11 +8,9 @@ use serde::{Deserialize, Serialize};
 pub enum BufferKind {
     /// Requests and replies of clients, subscribers included.
     Clients,
-    /// The replication backlog.
     Backlog,
     /// Messages that other nodes have not read yet.
     ClusterBus,
-    /// The cache of scripts.
     Scripts,
     /// Writes that replicas have not read yet, as far as the backlog does not hold them.
     Replicas,
@@ -28,7 +26,7 @@ impl BufferKind {
     /// The kinds that servers compare with `maxmemory`. The others only fill the host.
     pub const IN_MAXMEMORY: [Self; 4] = [Self::Clients, Self::Backlog, Self::ClusterBus, Self::Scripts];
 
-    /// The field of INFO with its size. `mem_total_replication_buffers` is the sum of backlog and replicas.
+    /// The field of INFO with the size of this kind of buffer. `mem_total_replication_buffers` is the sum of backlog and replicas.
     pub(crate) fn field(self) -> &'static str {
         match self {
             Self::Clients => "mem_clients_normal",
@@ -40,7 +38,7 @@ impl BufferKind {
         }
     }
 
-    /// Its key in the evidence `buffers`.
+    /// The key of this kind in the evidence `buffers`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Clients => "clients",
@@ -52,7 +50,7 @@ impl BufferKind {
         }
     }
 
-    /// Its name in a sentence.
+    /// The name of this kind in a sentence.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Clients => "buffers of clients",

@@ -2,7 +2,6 @@
 
 use super::Node;
 
-/// The connections of a node.
 pub struct Connections {
     /// The connections that count towards the limit.
     pub in_use: u64,
@@ -16,7 +15,6 @@ pub struct Connections {
 }
 
 impl Node<'_> {
-    /// The `maxclients` of the node.
     pub fn maxclients(&self) -> Option<u64> {
         let limit = self.unsigned("maxclients").or_else(|| self.snapshot.unsigned_setting("maxclients"));
         limit.filter(|limit| *limit > 0)

@@ -11,7 +11,7 @@ const BIG_RANGE: u64 = 1 << 20;
 /// Bytes that a string needs besides its value, at most: its name, its TTL and its entries in tables.
 const STRING_OVERHEAD: u64 = 256;
 
-/// Keys of one type and database that have at least some size, and less than twice.
+/// The keys of one type and database in one range of INFO keysizes: their size is at least `from` bytes, and less than twice that.
 pub struct SizeRange<'a> {
     pub database: &'a str,
     /// The type as INFO names it: `strings`, `hashes`.
@@ -27,7 +27,7 @@ pub struct BigKeys {
     pub keys: u64,
     /// The size of all these keys together.
     pub bytes: u64,
-    /// Whether they are all keys of the node. Otherwise `bytes` is a lower bound.
+    /// Whether the big keys are all keys of the node. Otherwise `bytes` is a lower bound.
     pub are_all: bool,
 }
 

@@ -49,7 +49,8 @@ impl Node<'_> {
         kinds.iter().map(|kind| self.measure_buffer(*kind)).fold(0, u64::saturating_add)
     }
 
-    /// The bytes of `used` that eviction cannot free: buffers, and keys.
+    /// Splits off the bytes of `used` that eviction cannot free. Returns the bytes of the buffers, and the bytes of the keys that
+    /// must stay. `evictable` is the share of the keys that can be evicted.
     pub fn measure_kept_memory(&self, used: u64, evictable: f64) -> (u64, f64) {
         let buffers = self.sum_buffers(&BufferKind::IN_MAXMEMORY).min(used);
         (buffers, (used - buffers) as f64 * (1.0 - evictable))

@@ -4,11 +4,10 @@ use super::Node;
 
 /// Limits of the output buffer of a replica, in bytes; `None` without a limit.
 pub struct ReplicaBufferLimits {
-    /// The primary closes the connection at once.
+    /// The primary closes the connection as soon as the buffer exceeds this limit.
     pub hard: Option<u64>,
     /// The primary closes the connection if the buffer stays above this limit for `soft_seconds`.
     pub soft: Option<u64>,
-    /// The time for which the buffer may stay above the soft limit, in seconds.
     pub soft_seconds: f64,
 }
 

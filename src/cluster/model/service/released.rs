@@ -46,7 +46,7 @@ pub fn find_action(command: &str) -> Option<Action> {
 }
 
 impl Service {
-    /// How its users do this.
+    /// How the users of the service carry out this action.
     #[doc(hidden)]
     pub fn instruction(&self, action: Action) -> Instruction {
         (ACTIONS[action as usize].instruction)(self)

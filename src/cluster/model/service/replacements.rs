@@ -63,7 +63,7 @@ pub struct Replacement {
 }
 
 impl Replacement {
-    /// Its command with its text as a comment; only the comment if it has no command.
+    /// Formats the replacement as one line: the command with the text as a comment, or only the comment if there is no command.
     #[doc(hidden)]
     pub fn to_line(&self) -> String {
         match &self.shell_command {
@@ -77,7 +77,8 @@ impl ServiceFacts {
     /// Whether the servers refuse a recommended command, such as `CONFIG SET maxmemory 1gb` or `--cluster add-node`.
     #[doc(hidden)]
     pub fn refuses_command(&self, command: &str) -> bool {
-        // Who may not assign slots may not change the cluster in any other way, whatever the documentation lists.
+        // A service that refuses CLUSTER SETSLOT is assumed to refuse all other changes of the cluster, too, whatever its
+        // documentation lists.
         let changes_cluster = find_row(command)
             .is_some_and(|(words, _)| words.starts_with("--cluster") || words.starts_with("CLUSTER"));
         self.refuses(command) || (changes_cluster && self.refuses("CLUSTER SETSLOT"))

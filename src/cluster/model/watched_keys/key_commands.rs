@@ -3,20 +3,14 @@
 
 use std::sync::Arc;
 
-/// A command for watched keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyCommand {
     /// The type of a key, and whether it exists.
     Type,
-    /// The length of a list.
     ListLength,
-    /// The length of a set.
     SetLength,
-    /// The length of a sorted set.
     SortedSetLength,
-    /// The length of a hash.
     HashLength,
-    /// The length of a stream.
     StreamLength,
     /// The consumer groups of a stream.
     StreamGroups,
@@ -30,14 +24,13 @@ pub enum KeyCommand {
     NoTouch,
 }
 
-/// A row of the table.
 #[derive(Debug)]
 pub struct KeyCommandRow {
     /// The words before the name of the key.
     pub words: &'static [&'static str],
-    /// Its name in INFO commandstats and in ACL rules.
+    /// The name of the command in INFO commandstats and in ACL rules.
     pub name: &'static str,
-    /// What is missing if a node refuses it.
+    /// What is missing if a node refuses the command.
     pub if_refused: &'static str,
 }
 
@@ -61,7 +54,6 @@ impl KeyCommand {
         Self::NoTouch,
     ];
 
-    /// The command's row in the table.
     pub const fn definition(self) -> KeyCommandRow {
         match self {
             Self::Type => row(&["TYPE"], "type", "the key has no metrics"),
@@ -105,14 +97,13 @@ impl KeyCommand {
         }
     }
 
-    /// Whether its calls are counted in this line of INFO commandstats. Redis 6.2 has one line for all subcommands.
+    /// Whether the calls of this command are counted in this line of INFO commandstats. Redis 6.2 has one line for all subcommands.
     pub fn is_counted_as(self, line: &str) -> bool {
         let name = self.definition().name;
         name == line || name.split_once('|').is_some_and(|(command, _)| command == line)
     }
 }
 
-/// One call of such a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyCall {
     pub command: KeyCommand,
@@ -138,12 +129,10 @@ pub enum KeyArguments {
 }
 
 impl KeyCall {
-    /// A call of a command that has no key.
     pub fn without_key(command: KeyCommand) -> Self {
         Self { command, arguments: KeyArguments::None }
     }
 
-    /// A call whose only argument is a key.
     pub fn with_key(command: KeyCommand, key: &Arc<str>) -> Self {
         Self { command, arguments: KeyArguments::Key(Arc::clone(key)) }
     }
