@@ -83,7 +83,7 @@ impl ClusterStatus<'_> {
         }
     }
 
-    /// Seconds after which its page should be refreshed: the time between polls, at least one second.
+    /// Seconds after which the page of the cluster should be refreshed: the time between polls, at least one second.
     fn refresh_seconds(&self) -> Option<f64> {
         self.result.map(|result| result.interval.as_secs_f64().max(1.0))
     }

@@ -1,4 +1,5 @@
-//! The expressions of the alerts of the checks. In their templates, `SERIES` stands for the decisions of the exporters.
+//! The PromQL expressions of the alerts of the checks. In their templates, `SERIES` stands for `rediscluster_alert` of one check.
+//! That metric is the decision of an exporter: 1 if the alert is due, 0 if it is not, and absent while the exporter cannot decide.
 
 use std::time::Duration;
 
@@ -14,18 +15,20 @@ const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";
 /// The expression of an ordinary alert.
 const IS_DUE: &str = "max by (ALERT_LABELS) (DECISIONSWHILE_INHIBITED) == 1";
 
-/// The expression for the last decision in each series. A series that is gone gets a 0 once an exporter reports an end in its
-/// cluster. That 0 stands inside the subquery, so that the alert cannot return. `1*` removes the name of the metric, because the
-/// 0 has no name either.
+/// The expression for the last decision in each series. If a series is gone, it gets a 0 as soon as an exporter reports that the
+/// check has ended in the same cluster. That 0 is inside the subquery, so that the ended alert cannot return. `1*` removes the metric
+/// name from the real samples, because the computed 0 has no name either.
 const DECISIONS: &str = "last_over_time(SERIES[40s])
             or last_over_time((1*SERIES or 0*last_over_time(SERIES[WINDOW])
               and on (redis_cluster) ANY_END)[WINDOW:15s])";
 
-/// The expression for a 0 that may end the P1 of another exporter. The series of that 0 must have existed a minute ago, because
-/// the first polls of an exporter can miss a problem. So a P1 also ends after its symptoms, and no symptom is sent alone.
+/// The expression for a decision 0 that may end the P1 alert of another exporter. The series of the 0 must have existed a minute ago,
+/// because the first polls of an exporter can miss a problem. The delay also makes a P1 end after the alerts that it inhibits, so
+/// none of them is sent alone.
 const SETTLED_END: &str = "(SERIES == 0 and SERIES offset 1m)";
 
-/// The last decisions of a check that takes no part in inhibition. Its alert mutes nothing, so it may outlast its exporter.
+/// The expression for the last decisions of a check that neither inhibits nor is inhibited. Such an alert mutes no other alert, so it
+/// does no harm if it goes on for a while after its exporter is gone.
 const PLAIN_DECISIONS: &str = "last_over_time(SERIES[40s])
             or last_over_time(max by (ALERT_LABELS) (SERIES)[WINDOW:15s])";
 
@@ -34,8 +37,13 @@ const PLAIN_DECISIONS: &str = "last_over_time(SERIES[40s])
 const WHILE_INHIBITED: &str = r#"
             or ALERTS{check="CODE"} and on (redis_cluster) ALERTS{check=~"CAUSES"} unless on (redis_cluster) SERIES == 0"#;
 
-/// The expression of an alert about dead shards. `topk` prefers the newest alias to the exporter's own name, and leaves one series
-/// for each name, so the join cannot fail.
+/// The expression of an alert about a shard whose nodes are all down. An exporter that started after the outage cannot query the
+/// shard id, and uses another name for the shard, its alias. The expression renames such a series to the name that the other
+/// exporters use, so that both give one alert.
+///
+/// The right side of the join maps each alias to its shard, and each name without an alias to itself. The samples of an alias are
+/// timestamps, so `topk` picks the newest mapping. It leaves one series for each name, so the join cannot fail on duplicates. `^ 0`
+/// turns the value into 1, so that the product is the decision.
 const ALIAS_EXPRESSION: &str = r#"# An exporter that has never seen a shard alive names it by an alias. The join restores the name that other exporters use.
         expr: |
           max by (ALERT_LABELS) (label_replace(DECISIONS, "alias", "$1", "redis_shard", "(.*)")
@@ -82,11 +90,12 @@ const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the
               unless on (redis_cluster) SERIES == 1
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
 
-/// How long an alert goes on without a decision: enough for a restart and a hold of half this time.
+/// How long an alert goes on while no exporter reports a decision. Ten minutes cover a restart of the exporter of five minutes, and a
+/// hold of five minutes after it.
 const BRIDGED_TIME: Duration = Duration::from_secs(600);
 
-/// The longest hold that is bridged when a restarted exporter counts it again. Longer ones would make each evaluation read
-/// hours of samples, and only tickets have them.
+/// A restarted exporter waits for the hold of a check again. Holds up to this length are added to the time for which the alert goes
+/// on without a decision. Longer holds would make each evaluation read hours of samples, and only P3 alerts have them.
 const LONGEST_BRIDGED_HOLD: Duration = Duration::from_secs(3600);
 
 /// Formats the key `expr` of the rule of a check, with a comment before it if the expression is unusual.

@@ -13,7 +13,6 @@ use rce_cluster::model::finding::Severity;
 use rce_cluster::model::units;
 use rce_diagnosis::checks::{Check, list_causes_first};
 
-/// The header of the file.
 const FILE_HEADER: &str = "\
 # One alert for each check; `make docs` generates this file. The comments have the default limits and holds. Change them in the
 # configuration of the exporter, and not here: `redis-cluster-exporter checks --config.file FILE` prints the values in force.
@@ -37,7 +36,7 @@ const FILE_HEADER: &str = "\
 groups:
 ";
 
-/// The default limit of Mimir.
+/// Maximum number of rules in one group. It is the default limit of Mimir.
 const MAX_RULES_PER_GROUP: usize = 20;
 
 /// The alert rules of all checks: `alerts/health.rules.yml`.

@@ -8,7 +8,6 @@ use super::receivers::Receivers;
 use rce_cluster::model::finding::Severity;
 use rce_diagnosis::checks::{CHECKS, Check, compares_nodes, find_check, find_group_interval};
 
-/// The beginning of the example.
 const EXAMPLE_HEADER: &str = "\
 # Example configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a
 # ticket.
@@ -106,7 +105,6 @@ const SAME_CLUSTER: &str = "redis_cluster";
 const SAME_SHARD: &str = "redis_cluster, redis_shard";
 const SAME_NODE: &str = "redis_cluster, redis_shard, redis_node";
 
-/// Explains the inhibition rules of the checks.
 const INHIBIT_RULES_COMMENT: &str = "\
 # Alerts whose cause is known are not sent. A cause inhibits alerts about its own shard and alerts without a shard, which are
 # about the whole cluster. Only causes that concern the whole cluster inhibit alerts about every shard. An alert about the state

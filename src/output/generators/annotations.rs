@@ -5,8 +5,8 @@
 use super::format_duration;
 use rce_diagnosis::checks::MAX_INHERITED_AGE;
 
-/// The annotations that all alerts share. The text for rulers that cannot query recommends no change: whether one is safe depends on
-/// the situation. All parts use `first`, so that they are from the same exporter.
+/// The annotations that all alerts share. A ruler that cannot run queries gets a fixed text. That text recommends no change, because
+/// it depends on the situation whether a change is safe. All parts use `first`, so that they are from the same exporter.
 const SHARED: &str = r#"
             headline: >-
               HEADLINE
@@ -36,7 +36,12 @@ const HEADLINE: &str = "FIND_TEXT{{ first . | label `headline` }}{{ end }}";
 const FIND_TEXT: &str = "{{ with query (printf `rediscluster_alert_text{MATCHERS}`
               VALUESOR_BY_ALIAS) }}";
 
-/// Extends the query for a text by that of an exporter which names the shard by its alias. The fifth value is the query so far.
+/// A step of a template pipeline that adds a fallback to the query for the text of an alert. The rule may have renamed the shard of
+/// the alert, while the exporter that has the text still names the shard by its alias. If the first query finds nothing, the fallback
+/// looks up the alias and finds the text under that name.
+///
+/// In the format, `%[1]q` to `%[4]q` are the four labels in `VALUES`. `%[5]s` is the first query, which the pipe passes as the last
+/// argument.
 const OR_BY_ALIAS: &str = r#"
               | printf `%[5]s or on () rediscluster_alert_text{redis_cluster=%[1]q,check=%[2]q,redis_node=%[4]q} and on (redis_shard) label_replace(
               last_over_time(rediscluster_shard_alias_timestamp_seconds{redis_cluster=%[1]q,redis_shard=%[3]q}[INHERITED_AGE]), "redis_shard", "$1", "alias", "(.*)")`
@@ -44,7 +49,9 @@ const OR_BY_ALIAS: &str = r#"
 
 const MATCHERS: &str = "redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q";
 
-/// In vmalert a missing label is nil without the `or`, and the broken query would drop the alert.
+/// The arguments of `printf` that fill in `MATCHERS`: the cluster, check, shard and node of the alert. An alert may have no shard or
+/// node, so `or` replaces these labels with an empty text. In vmalert a missing label is nil, which would break the query and drop
+/// the alert.
 const VALUES: &str =
     "$labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)";
 

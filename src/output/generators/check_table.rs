@@ -17,7 +17,6 @@ const MAX_NAMED: usize = 5;
 
 /// Begins a generated table in the reference. The codes of the table's checks follow on the same line.
 const TABLE_START: &str = "<!-- checks: ";
-/// Ends a generated table.
 const TABLE_END: &str = "<!-- end: checks -->";
 
 /// What the configuration of one cluster sets for the checks.

@@ -22,7 +22,6 @@ use serde_json::{Value, json};
 use panel::{Panel, Section};
 use queries::DashboardScope;
 
-/// The width of Grafana's grid.
 const GRID_WIDTH: usize = 24;
 
 /// The longest value that is written on one line. One line for each value would be too much for a ConfigMap.

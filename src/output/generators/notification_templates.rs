@@ -121,17 +121,21 @@ const LINKS: [(&str, &str); 3] =
 /// Writes `&`, `<` and `>` as entities.
 const ENTITIES: &str = r#"| reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;" "#;
 
-/// Slack cannot escape its markup. It leaves code alone, so each word with markup becomes code.
+/// The pipeline that escapes text for Slack. Slack has no escapes for its markup but leaves code alone, so each word with markup
+/// becomes code.
 const SLACK_PROSE: &str = r#"| reReplaceAll "`([^`]*)`|([^\\s`]*([*~]|\\b_)[^\\s`]*)" "`$1$2`" "#;
 
-/// Teams has no code in its Markdown, so commands need backslashes, too. An underscore within a word is no markup.
+/// The pipeline that escapes Markdown for Teams. Teams has no code spans, so commands need backslashes, too. An underscore within a
+/// word is no markup.
 const MARKDOWN: &str =
     r#"| reReplaceAll "[\\\\*_`~<\\[]" "\\$0" | reReplaceAll "([[:alnum:]])\\\\_([[:alnum:]])" "${1}_$2" "#;
 
-/// Opsgenie shows descriptions as HTML, but sends them as plain text, too. So only what would be a tag is changed.
+/// The pipeline that escapes HTML tags for Opsgenie. Opsgenie shows descriptions as HTML, but also sends them as plain text, so only
+/// a `<` that would begin a tag is changed.
 const TAGS: &str = r#"| reReplaceAll "<([[:alpha:]/!])" "&lt;$1" "#;
 
-/// Opsgenie allows 130 characters, with the number of alerts. The cut is after a word, so that no address turns into another one.
+/// The pipeline that shortens a title for Opsgenie, which allows 130 characters including the number of alerts. The cut is after a
+/// word, so that no address turns into another one.
 const SHORT_TITLE: &str = r#"| reReplaceAll "^(.{115}).+" "$1…" | reReplaceAll " [^ ]*…$" "…" "#;
 
 const PARAGRAPHS: &str = r#"| reReplaceAll "\n" "\n\n" "#;

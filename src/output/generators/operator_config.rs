@@ -23,7 +23,7 @@ const RENAMED: [(&str, &str); 3] = [
 pub fn operator_config() -> anyhow::Result<String> {
     let example = convert_object(serde_saphyr::from_str(&alertmanager_example())?);
     let mut route = example["route"].clone();
-    // Other alerts of the namespace have priorities, too.
+    // The route must match only this exporter's alerts, because other alerts of the namespace can have a label `priority`, too.
     route["matchers"] = json!([convert_matcher("alertname=~\"RedisCluster.+\"")]);
 
     let mut services = Map::new();

@@ -10,17 +10,16 @@ use super::notification_templates::PREFIX;
 use rce_cluster::model::address::{Address, is_loopback};
 use rce_cluster::model::finding::Severity;
 
-/// One service.
 pub struct Integration {
-    /// Its name in `--receiver`, and in the values of the chart.
+    /// The name of the service in `--receiver`, and in the values of the chart.
     pub name: &'static str,
-    /// Its keys in a receiver of Alertmanager, and of an AlertmanagerConfig.
+    /// The key of the service in a receiver: first in Alertmanager's configuration, then in an AlertmanagerConfig.
     pub(super) keys: [&'static str; 2],
-    /// The fields for the secret, in the same order.
+    /// The field for the secret: first in Alertmanager's configuration, then in an AlertmanagerConfig.
     pub(super) secret_fields: [&'static str; 2],
     /// The file with the secret, and its key in a Secret of Kubernetes.
     pub secret_file: &'static str,
-    /// What that file contains.
+    /// What `secret_file` must contain, as a part of a sentence.
     pub secret: &'static str,
     /// The other fields, as YAML. `TEMPLATE(name)` stands for a template, and `LINK(annotation)` for a link of the first alert.
     fields: &'static str,
@@ -29,7 +28,6 @@ pub struct Integration {
 pub const EMAIL: &str = "email";
 pub const OPSGENIE: &str = "opsgenie";
 
-/// All services.
 pub(crate) static INTEGRATIONS: [Integration; 5] = [
     Integration {
         name: "slack",
@@ -67,7 +65,7 @@ links:
         keys: ["opsgenie_configs", "opsgenieConfigs"],
         secret_fields: ["api_key_file", "apiKey"],
         secret_file: "opsgenie.key",
-        // Alertmanager 0.25 sends the line end, too.
+        // Alertmanager 0.25 would send a line end in the file as a part of the key.
         secret: "the key of an API integration of Opsgenie, without a line end,",
         fields: "message: TEMPLATE(opsgenie.title)
 description: TEMPLATE(opsgenie.text)
@@ -88,7 +86,7 @@ update_alerts: true",
         keys: ["email_configs", "emailConfigs"],
         secret_fields: ["auth_password_file", "authPassword"],
         secret_file: "email.password",
-        // Alertmanager before 0.27 sends the line end, too.
+        // Alertmanager before 0.27 would send a line end in the file as a part of the password.
         secret: "the password for the mail server, without a line end,",
         fields: "headers:\n  Subject: TEMPLATE(email.subject)\ntext: TEMPLATE(email.text)\nhtml: TEMPLATE(email.html)",
     },
@@ -164,7 +162,6 @@ impl From<ReceiverChoice> for String {
     }
 }
 
-/// Where notifications go.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Receivers {
     pub choices: Vec<ReceiverChoice>,
@@ -175,7 +172,6 @@ pub struct Receivers {
 }
 
 impl Receivers {
-    /// The services of one priority.
     pub fn list_integrations(&self, priority: Severity) -> Vec<&'static Integration> {
         let has_own = self.choices.iter().any(|choice| choice.priority == Some(priority));
         let priority = has_own.then_some(priority);

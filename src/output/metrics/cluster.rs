@@ -275,8 +275,8 @@ pub(super) fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) ->
     (!result.view.node_tables.is_empty()).then(|| value.into())
 }
 
-/// Returns a count of something that any node can report. A count of 0 is returned only if a majority has replied, as a clear
-/// check needs it, too.
+/// Returns a count of something that any single node can report. A count of 0 is returned only if a majority has replied, which a
+/// check also needs to be clear.
 fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
     if count == 0 && !result.has_majority {
         return None;

@@ -19,11 +19,10 @@ const MAX_SAMPLES_PER_NODE: usize = 2048;
 pub(super) enum Duplicates {
     /// Such samples are left out, as the reply to a scrape requires.
     Dropped,
-    /// They stay. For a hash of the samples, the search for duplicates would take longer than the hash itself.
+    /// Such samples are kept. When the samples are only hashed, the search for duplicates would take longer than the hash itself.
     Kept,
 }
 
-/// Produces the samples of one cluster.
 #[derive(Debug)]
 pub(super) struct ClusterSamples {
     result: Arc<PollResult>,
@@ -39,7 +38,7 @@ pub(super) struct ClusterSamples {
 }
 
 impl ClusterSamples {
-    /// `sources` has the rows of the table whose values are needed, ascending.
+    /// Prepares the samples of a poll result. `sources` has the rows of the table of metrics whose values are needed, ascending.
     pub(super) fn new(result: &Arc<PollResult>, now: Now, sources: &[(usize, SampleSource)]) -> Self {
         let result = result.with_stale_checks_unknown(now.monotonic);
         let cluster_labels = CommonLabels::from_cluster(&result.cluster);

@@ -54,12 +54,12 @@ impl Collector for ClusterCollector {
 #[derive(Clone, Debug)]
 pub struct Scrape {
     clusters: Arc<[ClusterSamples]>,
-    /// The rows of other sets have no samples.
+    /// The series that this scrape returns. Rows outside of this set have no samples.
     set: SeriesSet,
 }
 
 impl Scrape {
-    /// `now` determines which results are stale, and converts timestamps.
+    /// Prepares a scrape. `now` determines which results are stale, and converts timestamps.
     pub fn new(results: &[Arc<PollResult>], now: Now, set: SeriesSet) -> Self {
         let rows = ROWS.iter().enumerate().filter(|(_, row)| set.contains(&row.name));
         let sources: Vec<_> = rows.map(|(index, row)| (index, row.metric.source)).collect();
@@ -69,7 +69,6 @@ impl Scrape {
         }
     }
 
-    /// Returns the number of rows in the table of metrics.
     pub fn count_rows() -> usize {
         ROWS.len()
     }
@@ -110,7 +109,6 @@ impl Scrape {
     }
 }
 
-/// Collector for some rows of a scrape.
 #[derive(Debug)]
 struct RowCollector {
     scrape: Scrape,

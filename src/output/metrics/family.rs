@@ -101,7 +101,6 @@ impl<'a> FamilyName<'a> {
     }
 }
 
-/// Writes one sample of a family.
 pub fn encode_sample(
     family: &mut MetricEncoder<'_>,
     kind: MetricKind,

@@ -36,7 +36,6 @@ fn escape(value: &str) -> Cow<'_, str> {
     value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").into()
 }
 
-/// Labels of one sample.
 pub(super) struct SampleLabels<'a> {
     pub(super) common: &'a CommonLabels,
     /// The labels that only this metric has.
@@ -44,7 +43,6 @@ pub(super) struct SampleLabels<'a> {
 }
 
 impl SampleLabels<'_> {
-    /// Adds all names and values to a hash.
     #[inline]
     pub(super) fn add_to_hash(&self, hash: &mut impl Hasher) {
         hash.write_u64(self.common.hash);

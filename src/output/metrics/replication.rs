@@ -147,7 +147,6 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
-/// Returns the replication lag of the member at this index.
 fn lag(result: &PollResult, index: usize) -> Option<ReplicationLag> {
     *result.history.replication_lags.get(index)?
 }

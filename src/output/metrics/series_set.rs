@@ -31,7 +31,8 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_view_rank",
     // The rules of 0.2.0 fire on this metric.
     "rediscluster_check_firing",
-    // No rule reads these. With them, the dashboards show the verdict and the problems as early as the alerts do.
+    // No rule reads the following metrics. They are in this set so that the dashboards show the verdict and the problems as early as
+    // the alerts do.
     "rediscluster_node_finding_start_timestamp_seconds",
     "rediscluster_problem_start_timestamp_seconds",
     "rediscluster_verdict",

@@ -222,7 +222,6 @@ pub(super) fn emit_by_error_code(
     }
 }
 
-/// Emits a number of keys by database.
 fn emit_databases(snapshot: &NodeSnapshot, count: fn(&Database) -> u64, emit: &mut EmitSample<'_>) {
     for database in &snapshot.databases {
         emit(&[("db", &database.number.to_string())], count(database).into());

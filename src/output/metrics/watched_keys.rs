@@ -87,7 +87,6 @@ fn emit_group_counts(result: &PollResult, emit: &mut EmitSample<'_>) {
     }
 }
 
-/// Emits one value of each consumer group.
 fn emit_groups(
     result: &PollResult,
     read: fn(&ConsumerGroup) -> Option<SampleValue>,

@@ -4,7 +4,11 @@ use super::panel::*;
 use super::queries::*;
 use super::style::*;
 
-/// The observed slots per second. Each window looks ahead, so that the newest minutes are in as many windows as the others.
+/// The number of slots that an exporter has observed, averaged over five minutes: 16384 if it has seen the whole cluster all the
+/// time. The queries add up one such window for each minute.
+///
+/// `offset -5m` makes each window cover the five minutes after its point. So the newest minute is counted in five windows, like all
+/// earlier minutes. With windows that look back, it would be counted in only one.
 const OBSERVED: &str = "rate(@slots_observed_seconds_total[5m] offset -5m)";
 
 /// The query for the share of slot time that was not served in 30 days. It adds up short windows, because `increase` over 30 days

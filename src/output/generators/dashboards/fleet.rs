@@ -8,7 +8,7 @@ use super::style::*;
 
 const SCOPE: DashboardScope = DashboardScope::Fleet;
 
-/// 1 for each cluster, also for an hour after its last exporter has stopped.
+/// The query that returns 1 for each cluster, also for an hour after its last exporter has stopped.
 const KNOWN: &str = "group by (redis_cluster) (last_over_time(@up[1h]))";
 
 /// The query that counts the exporters that are down. It does not filter by cluster, because no cluster can be selected while all

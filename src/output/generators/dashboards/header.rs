@@ -45,7 +45,8 @@ fn list_annotations(scope: DashboardScope) -> Vec<Value> {
     let cluster = scope.match_cluster();
     let alerts =
         format!(r#"max_over_time(ALERTS{{alertstate="firing",priority="P1",{cluster}}}[$__interval])"#);
-    // The difference needs one sample in a step, and `increase` survives a restart of the exporter.
+    // Finds the steps in which a counter has grown. The comparison works with only one sample in a step, and `increase` also works
+    // across a restart of the exporter.
     let events =
         |counter| format!("{counter} > {counter} offset $__interval or increase({counter}[$__interval]) > 0");
 

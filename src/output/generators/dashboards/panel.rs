@@ -1,4 +1,4 @@
-//! What the tables of the dashboards are written with.
+//! The types and builder methods with which the dashboards define their sections and panels.
 
 use super::queries::WITH_NAME;
 use super::style::{Style, TEXT, find_check_of_limit, find_color};
@@ -36,7 +36,7 @@ pub(super) enum Look {
     Line(&'static str),
     Dots,
     Bars,
-    /// With another unit.
+    /// The series has a style of its own, such as another unit.
     Styled(Style),
     /// A tile that shows its legend in place of its value.
     Legend,
@@ -56,7 +56,7 @@ pub(super) enum ColumnSource {
 
 pub(super) struct Column {
     pub(super) title: &'static str,
-    /// In pixels; 0 shares the remaining room.
+    /// The width in pixels. Columns with 0 share the remaining width.
     pub(super) width: u16,
     pub(super) style: Style,
     pub(super) source: ColumnSource,
@@ -67,7 +67,7 @@ pub(super) struct Panel {
     pub(super) title: &'static str,
     pub(super) description: String,
     pub(super) style: Style,
-    /// In cells of the grid.
+    /// The width in cells of Grafana's grid.
     pub(super) width: usize,
     pub(super) height: usize,
     pub(super) queries: Vec<Query>,
@@ -78,12 +78,12 @@ pub(super) struct Panel {
     pub(super) is_low_bad: bool,
 }
 
-/// The present value.
+/// Creates a panel that shows the present value.
 pub(super) fn tile(title: &'static str, style: Style) -> Panel {
     Panel { kind: PanelKind::Tile, width: 4, height: 3, ..graph(title, style) }
 }
 
-/// Values over time.
+/// Creates a panel that shows values over time.
 pub(super) fn graph(title: &'static str, style: Style) -> Panel {
     Panel {
         kind: PanelKind::Graph,
@@ -101,12 +101,12 @@ pub(super) fn graph(title: &'static str, style: Style) -> Panel {
     }
 }
 
-/// States over time.
+/// Creates a panel that shows states over time.
 pub(super) fn timeline(title: &'static str, style: Style) -> Panel {
     Panel { kind: PanelKind::Timeline, ..graph(title, style) }
 }
 
-/// Joins the results of its queries by their common labels.
+/// Creates a table that joins the results of its queries by their common labels.
 pub(super) fn table(title: &'static str, height: usize) -> Panel {
     Panel { kind: PanelKind::Table, width: 24, height, ..graph(title, TEXT) }
 }

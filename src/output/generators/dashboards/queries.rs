@@ -4,7 +4,6 @@
 
 use crate::metrics::PREFIX;
 
-/// What a dashboard is about.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum DashboardScope {
     Fleet,

@@ -3,7 +3,7 @@
 use super::panel::*;
 use super::style::*;
 
-/// The firing checks that no other one explains. The position of a consequence has a dot.
+/// The query for the firing checks that no other check explains. It leaves out consequences, whose label `position` contains a dot.
 pub(super) const PROBLEMS: &str = r#"@problem_start_timestamp_seconds{position!~".*[.].*"}"#;
 
 /// A table of problems, with its first column.

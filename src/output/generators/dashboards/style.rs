@@ -20,7 +20,6 @@ pub(super) const VERDICT_P1_STATE_UNKNOWN: &str = "5";
 /// The value of a firing check in the timeline of the verdict. The metric never has it.
 pub(super) const CHECK_FIRES: &str = "6";
 
-/// The value at which a colour changes.
 #[derive(Clone, Copy)]
 struct ColorThreshold {
     value: f64,
@@ -29,7 +28,6 @@ struct ColorThreshold {
     above: &'static str,
 }
 
-/// The style of a panel, of a column or of a series.
 #[derive(Clone, Copy)]
 pub(super) struct Style {
     /// A unit of Grafana.
@@ -59,7 +57,8 @@ pub(super) const TEXT: Style = Style::new("string");
 pub(super) const PROSE: Style = Style { is_prose: true, ..TEXT };
 pub(super) const TIME: Style = Style::new("time:MMM D, HH:mm");
 pub(super) const POLL_AGE: Style = SECONDS.decimals(0).warn_from(120.0, "orange");
-/// A share of requests. 2 stands for an unknown share, and higher values are `rediscluster_uncounted_harm` plus 2.
+/// The style for the share of failing requests. Values above 1 are codes: 2 is an unknown share, and 3 and 4 are
+/// `rediscluster_uncounted_harm` plus 2.
 pub(super) const FAILING: Style = PERCENT.warn_from(0.0, "red").states(&[
     ("0", "0%", "green"),
     ("2", "unknown", "purple"),
@@ -70,7 +69,7 @@ pub(super) const LAG: Style = BYTES.limits(&["replication_lag_bytes"]);
 pub(super) const RESPONSE_TIME: Style = SECONDS.limits(&["node_response_seconds"]);
 pub(super) const YES_OR_NO: Style =
     COUNT.states(&[("0", "no", "orange"), ("1", "yes", "green"), ("2", "unknown", "purple")]);
-/// "ok" is not green, because both sides of a split brain report it.
+/// The style of `cluster_state`. "ok" is not green, because both sides of a split brain report it.
 pub(super) const CLUSTER_STATE: Style = COUNT.states(&[("0", "fail", "red"), ("1", "ok", "transparent")]);
 pub(super) const FRAGMENTATION_RATIO: Style =
     RATIO.limits(&["fragmentation_elevated_ratio", "fragmentation_ratio"]).states(&[("0", "low", "")]);
@@ -122,7 +121,7 @@ impl Style {
         Self { link, ..self }
     }
 
-    /// Whether its colours tell good from bad, whatever limits are configured.
+    /// Whether the colours of the style tell good from bad, whatever limits are configured.
     pub(super) fn is_judged(&self) -> bool {
         self.threshold.is_some() || self.states.iter().any(|(.., color)| !color.is_empty())
     }

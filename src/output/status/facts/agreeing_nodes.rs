@@ -9,9 +9,9 @@ use rce_cluster::model::cluster_view::ClusterView;
 pub(in crate::status) struct AgreeingNodes {
     /// Indices of these nodes in the members of the view, ascending.
     pub(in crate::status) nodes: Vec<usize>,
-    /// Their slot map, as index into the result of [`distinct_slot_maps`].
+    /// The slot map of these nodes, as index into the result of [`distinct_slot_maps`].
     pub(in crate::status) slot_map: usize,
-    /// The health of every member according to them, by index; `None` if it is not in their table.
+    /// The health of every member according to these nodes, by index; `None` if it is not in their table.
     pub(in crate::status) health: Vec<Option<FailureFlag>>,
 }
 

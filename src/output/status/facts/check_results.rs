@@ -13,7 +13,7 @@ pub(in crate::status) struct ReportedFinding<'a> {
     pub(in crate::status) check_result: &'a CheckResult,
     pub(in crate::status) finding: &'a Finding,
     pub(in crate::status) since: MonotonicTime,
-    /// The check of its root cause, whose steps come first: those of this finding are left out then.
+    /// The check whose steps come first, such as that of the root cause. If there is one, the steps of this finding are left out.
     pub(in crate::status) cause: Option<&'static str>,
     /// The finding whose steps come first: its root cause, or itself.
     pub(in crate::status) root: &'a Finding,

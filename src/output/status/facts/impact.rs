@@ -8,7 +8,8 @@ use rce_diagnosis::checks::find_client_delays;
 /// The effects on clients that are present now; `None` if it is not known whether there are any.
 pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
     let mut all = result.impact.as_ref()?.iter();
-    // A primary refuses commands for some seconds after its start, which is no finding. Only the metrics show that.
+    // A primary refuses commands for some seconds after its start, and no check reports that. An impact without any finding is
+    // therefore shown only in the metrics.
     let has_finding = result.check_results.iter().any(|it| !it.state.findings().is_empty());
     if !has_finding && all.clone().any(|it| it.slots_ratio > 0.0) {
         return None;

@@ -17,7 +17,6 @@ pub(in crate::status) fn node_label(view: &ClusterView, id: NodeId) -> String {
     view.member(id).map_or_else(|| id.to_string(), |member| member.label.to_string())
 }
 
-/// Formats the number of bus messages per second.
 pub(in crate::status) fn format_bus_rate(per_second: f64) -> String {
     format!("{per_second:.1}/s")
 }
@@ -34,13 +33,11 @@ pub(in crate::status) enum Fragmentation {
 /// Facts about one node; `None` where the node did not report them.
 #[derive(Clone, Copy)]
 pub(in crate::status) struct NodeFacts<'a> {
-    /// The node.
     pub(in crate::status) member: &'a Member,
-    /// The name of its pod or host.
+    /// The name of the node's pod or host.
     pub(in crate::status) host_name: Option<&'a str>,
-    /// The primary that it replicates.
+    /// The primary that the node replicates.
     pub(in crate::status) primary: Option<&'a Member>,
-    /// Why the query failed.
     pub(in crate::status) error: Option<&'a QueryError>,
     /// `valkey_version`, else `redis_version`.
     pub(in crate::status) version: Option<&'a str>,
@@ -52,18 +49,15 @@ pub(in crate::status) struct NodeFacts<'a> {
     pub(in crate::status) memory_used: Option<u64>,
     /// `maxmemory`, else the memory of the host, bytes.
     pub(in crate::status) memory_limit: Option<u64>,
-    /// The fragmentation of its memory.
     pub(in crate::status) fragmentation: Option<Fragmentation>,
     /// INFO replication.
     pub(in crate::status) replication: Option<&'a Replication>,
-    /// Replication lag behind its primary.
     pub(in crate::status) lag: Option<ReplicationLag>,
     /// Cluster bus messages sent per second over the last minute, without PUBLISH; `None` in the first seconds.
     pub(in crate::status) bus_messages_per_second: Option<f64>,
 }
 
 impl<'a> NodeFacts<'a> {
-    /// Collects the facts about the member at this index.
     pub(in crate::status) fn new(result: &'a PollResult, index: usize) -> Self {
         let member = &result.view.members[index];
         let snapshot = member.snapshot.as_deref();

@@ -18,21 +18,21 @@ pub(in crate::status) const MAX_NODES: usize = 12;
 
 /// A problem that no other one explains.
 pub(in crate::status) struct Problem<'a> {
-    /// Its findings, which differ only in their node and in numbers. There is at least one.
+    /// The findings of the problem, which differ only in their node and in numbers. There is at least one.
     pub(in crate::status) findings: Vec<ReportedFinding<'a>>,
-    /// For each finding that it explains, the code of the check.
+    /// The code of the check of each finding that this problem explains.
     pub(in crate::status) consequences: Vec<&'static str>,
 }
 
 /// A summary that one or more findings have, apart from their node.
 pub(in crate::status) struct Summary<'a> {
-    /// The first of these findings.
+    /// The first finding with this summary.
     pub(in crate::status) finding: &'a Finding,
-    /// The nodes of the others, as a list in words.
+    /// The nodes of the other findings with this summary, as a list in words.
     pub(in crate::status) other_nodes: Option<String>,
-    /// Whether it differs only in numbers from the first summary of its group.
+    /// Whether the summary differs only in numbers from the first summary of its group.
     pub(in crate::status) is_variant: bool,
-    /// How many findings have it.
+    /// How many findings have this summary.
     pub(in crate::status) count: usize,
 }
 

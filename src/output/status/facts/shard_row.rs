@@ -11,9 +11,9 @@ const MAX_COMMANDS: usize = 3;
 /// The load of a shard that has slots.
 pub(in crate::status) struct ShardRow<'a> {
     pub(in crate::status) shard: &'a Shard,
-    /// The owner of its slots.
+    /// The owner of the shard's slots.
     pub(in crate::status) primary: &'a Member,
-    /// The name of its pod or host.
+    /// The name of the primary's pod or host.
     pub(in crate::status) host_name: Option<&'a str>,
     /// The figures of the last poll.
     pub(in crate::status) latest: Point,

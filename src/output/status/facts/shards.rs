@@ -14,11 +14,11 @@ const SHARD_COLOURS: usize = 8;
 pub(in crate::status) struct Shard {
     /// Shard id if the server reports one, else the id of the primary.
     pub(in crate::status) name: std::sync::Arc<str>,
-    /// Number of its colour. It follows the order of the names, which stays when slots move.
+    /// The number of the shard's colour. Colours are assigned in the order of the shards' names, so they stay when slots move.
     pub(in crate::status) colour: usize,
-    /// Slots of its primaries.
+    /// Slots of the shard's primaries.
     pub(in crate::status) slots: SlotSet,
-    /// Indices of its nodes in the members of the view, primaries first.
+    /// Indices of the shard's nodes in the members of the view, primaries first.
     pub(in crate::status) members: Vec<usize>,
 }
 

@@ -5,7 +5,6 @@ use std::fmt::Result;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::slots::SLOT_COUNT;
 
-/// Returns what `write` writes.
 pub(in crate::status) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> String {
     let mut text = String::new();
     // Writing to a string does not fail.

@@ -5,7 +5,6 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::{CheckState, Severity};
 use rce_diagnosis::checks::{CheckResult, RequiredReplies};
 
-/// The verdict on a whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// At least one check fires; the worst severity.
@@ -44,8 +43,8 @@ pub fn compute_verdict(result: &PollResult) -> Verdict {
     decide_verdict(result, is_majority_missing(result))
 }
 
-/// Returns the verdict. It is about the text: checks that need more than the text do not count. What the text shows counts even if
-/// it is inconclusive, because most texts leave something open.
+/// Returns the verdict on pasted text. Checks that need more than the text do not count. A finding counts even if the text is
+/// inconclusive, because most texts leave something open.
 #[doc(hidden)]
 pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
     match decide_verdict(&paste.result, false) {

@@ -9,12 +9,11 @@ use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups,
 /// Consumer groups that are shown for one stream, at most.
 const MAX_GROUPS: usize = 5;
 
-/// One watched key.
 pub(crate) struct KeyRow<'a> {
     pub(crate) name: &'a str,
-    /// Its length, or why it has none.
+    /// The length of the key, or why it has none.
     pub(crate) length: String,
-    /// One line for its overdue jobs, and one for each consumer group.
+    /// One line for the key's overdue jobs, and one for each consumer group.
     pub(crate) details: Vec<String>,
 }
 

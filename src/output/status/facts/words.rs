@@ -31,7 +31,7 @@ pub(in crate::status) fn describe_skip_reason(reason: SkipReason) -> &'static st
     }
 }
 
-/// What a plan assumes where this is not measured per slot, as part of a sentence.
+/// What a plan assumes if the load of this measure is not known per slot, as part of a sentence.
 fn describe_even_load(measure: Measure) -> &'static str {
     match measure {
         Measure::Memory => "all keys of a node have the same size",

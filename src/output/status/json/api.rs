@@ -20,7 +20,6 @@ use rce_cluster::model::finding::{Severity, Subject};
 use rce_cluster::model::migration::OpenMigration;
 use rce_cluster::model::time::Now;
 
-/// Version of the schema.
 const VERSION: u32 = 1;
 
 /// Returns all clusters, each in the format of `check --format json`.

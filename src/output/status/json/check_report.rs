@@ -65,7 +65,6 @@ fn note_to_json(note: &Note) -> Json {
     })
 }
 
-/// Returns the evidence of a finding as JSON.
 pub(super) fn evidence_to_json(finding: &Finding) -> Map<String, Json> {
     finding.evidence.iter().map(|(name, value)| ((*name).to_owned(), value_to_json(value))).collect()
 }
@@ -123,7 +122,7 @@ fn step_to_json(marked: &MarkedStep) -> Json {
     })
 }
 
-/// The commands of a step that have a line. What is done on a host has none.
+/// The commands of a step that have a command line. Actions on a host have none, and are left out.
 fn list_commands(step: &Step) -> impl Iterator<Item = &ShellCommand> {
     step.commands.iter().filter(|command| !command.line.is_empty())
 }
@@ -163,7 +162,6 @@ fn cluster_impact_to_json(result: &PollResult) -> Json {
     current_impacts(result).map(|impacts| impacts.map(impact_to_json).collect::<Vec<_>>()).into()
 }
 
-/// Returns the impact of a finding.
 fn impact_to_json(impact: &Impact) -> Json {
     json!({
         "effect": impact.effect.as_str(),
@@ -173,7 +171,6 @@ fn impact_to_json(impact: &Impact) -> Json {
     })
 }
 
-/// Returns the speed of migrations as JSON.
 fn transfers_to_json(result: &PollResult) -> Vec<Json> {
     let transfers = result.history.transfers.iter().map(|transfer| {
         json!({

@@ -23,12 +23,12 @@ impl ClusterFilter {
         }))
     }
 
-    /// Whether it selects all clusters, whatever their labels are.
+    /// Whether the filter selects all clusters, whatever their labels are.
     pub(super) fn is_empty(&self) -> bool {
         self.0.iter().all(Vec::is_empty)
     }
 
-    /// Whether it selects a cluster with these labels.
+    /// Whether the filter selects a cluster with these labels.
     pub(super) fn matches(&self, labels: &ClusterLabels) -> bool {
         let values = labels.values().map(Option::unwrap_or_default);
         self.0

@@ -158,7 +158,7 @@ fn render_key_figure(label: &str, value: &str, is_bad: bool) -> Markup {
     html! { div.bad[is_bad] { dt { (label) } dd { (value) } } }
 }
 
-/// Checks without a result, each with the reason. `id` is that of the section.
+/// Renders the checks without a result, each with the reason. `id` is the HTML id of the section.
 fn render_checks_without_result<'a>(
     id: &str,
     heading: &str,

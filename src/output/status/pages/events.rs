@@ -150,7 +150,7 @@ fn render_finding_change(severity: Severity, check: &str, change: &str, records:
     }
 }
 
-/// The same change with the nodes of all its events.
+/// Returns a copy of the change of a setting that has the nodes of all these events.
 fn join_setting_changes(change: &SettingEvent, records: &[&LoggedEvent]) -> SettingEvent {
     let nodes = records.iter().rev().flat_map(|record| match &record.event {
         Event::SettingChanged(change) => &change.nodes[..],

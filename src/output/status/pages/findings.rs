@@ -74,7 +74,6 @@ pub(super) fn render_section(
     }
 }
 
-/// What the parts of the section have in common.
 struct FindingsSection<'a> {
     causes: &'a Causes<'a>,
     headline: &'a Headline<'a>,
@@ -109,7 +108,6 @@ impl FindingsSection<'_> {
         }
     }
 
-    /// Renders a firing check.
     fn render_check(&self, check_result: &CheckResult) -> Markup {
         let check = check_result.check;
         let findings = check_result.state.findings();
@@ -249,7 +247,6 @@ pub(super) fn render_commands(commands: &[String], operator: &Operator) -> Marku
     }
 }
 
-/// Renders the evidence of a finding.
 pub(super) fn render_evidence(finding: &Finding) -> Markup {
     html! { dl { @for (name, entry) in list_shown_evidence(finding) { dt { (name) } dd { (render_value(entry)) } } } }
 }

@@ -16,7 +16,6 @@ pub(super) enum Headline<'a> {
     Finding(&'a Finding),
     /// Slots move, and nothing is urgent.
     Reshard(String),
-    /// No check fires.
     Healthy,
     /// No check fires, but too few nodes replied.
     Unknown,
@@ -38,7 +37,7 @@ impl<'a> Headline<'a> {
         }
     }
 
-    /// Renders it so that no line ends between a number and its unit.
+    /// Renders the headline so that no line ends between a number and its unit.
     pub(super) fn render(&self) -> Markup {
         let text = truncate(self.as_str());
         let words: Vec<&str> = text.split(' ').collect();
@@ -66,7 +65,7 @@ impl<'a> Headline<'a> {
         problems - usize::from(matches!(self, Self::Finding(_)))
     }
 
-    /// Whether it is the headline of this finding.
+    /// Whether this is the headline of this finding.
     pub(super) fn is_about(&self, finding: &Finding) -> bool {
         matches!(self, Self::Finding(own) if std::ptr::eq(*own, finding))
     }

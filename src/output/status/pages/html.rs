@@ -36,9 +36,8 @@ const RELOAD_SECONDS: u32 = 30;
 
 /// Content of a page and what its layout needs.
 pub(super) struct Page<'a> {
-    /// Title of the browser tab.
     pub(super) title: &'a str,
-    /// Sets the colour of the icon.
+    /// The verdict that determines the colour of the icon.
     pub(super) verdict: Option<Verdict>,
     /// Breadcrumb after "All clusters"; `None` on the start page.
     pub(super) breadcrumb: Option<&'a str>,
@@ -49,7 +48,6 @@ pub(super) struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Returns the complete HTML document.
     pub(super) fn render(&self) -> String {
         let page = html! {
             (DOCTYPE)
@@ -118,7 +116,6 @@ pub(super) fn verdict_class(verdict: Verdict) -> String {
     verdict.as_str().to_lowercase()
 }
 
-/// Renders a verdict as a coloured label.
 pub(super) fn render_badge(verdict: Verdict) -> Markup {
     html! { span.badge.(verdict_class(verdict)) { (verdict.as_str()) } }
 }
@@ -164,7 +161,6 @@ pub(super) fn render_command(line: &str) -> Markup {
     }
 }
 
-/// Renders the headings of a table.
 pub(super) fn render_table_head(columns: &[&str]) -> Markup {
     html! { thead { tr { @for column in columns { th scope="col" { (column) } } } } }
 }

@@ -20,7 +20,7 @@ use rce_cluster::model::time::WallClock;
 pub(super) use follow_ups::render_remaining_steps;
 pub use markdown::render_incident_markdown;
 
-/// Renders the list of all incidents. Resolved notifications link to its id.
+/// Renders the list of all incidents. Resolved notifications link to the HTML id of this section.
 pub(super) fn render_section(status: &ClusterStatus<'_>) -> Markup {
     let clock = status.now.wall_clock;
     html! {
@@ -59,7 +59,6 @@ pub(super) fn render_last(status: &ClusterStatus<'_>) -> Markup {
     }
 }
 
-/// Renders the page of one incident.
 pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> String {
     let clock = status.now.wall_clock;
     let verdict = Verdict::Firing(incident.severity);

@@ -16,13 +16,11 @@ use rce_cluster::model::plural::format_count;
 /// Up to this number of nodes each has its own row and column.
 const MAX_UNMERGED_NODES: usize = 16;
 
-/// Maximum number of rows, and of columns.
 const MAX_ROWS_AND_COLUMNS: usize = 48;
 
 /// Maximum number of names in a list.
 const MAX_NAMES: usize = 12;
 
-/// Renders the section.
 pub(super) fn render_section(view: &ClusterView) -> Markup {
     let groups = group_agreeing_nodes(view);
     let order = order_members(view);
@@ -201,7 +199,6 @@ fn render_cell(class: &str, symbol: &str, text: &str) -> Markup {
     html! { td.(class) { span aria-hidden="true" { (symbol) } span.hidden { (text) } } }
 }
 
-/// Renders a symbol of the legend.
 fn render_legend_symbol(class: &str, symbol: &str) -> Markup {
     html! { span.key.(class) aria-hidden="true" { (symbol) } }
 }

@@ -21,7 +21,6 @@ pub fn render_runbook(check: &Check) -> String {
     render_runbook_page(check.code, &write_runbook(check))
 }
 
-/// Renders a runbook or the procedures.
 pub fn render_runbook_page(title: &str, markdown: &str) -> String {
     let content = html! { article.runbook { (PreEscaped(render_markdown(markdown))) } };
     Page { title, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()

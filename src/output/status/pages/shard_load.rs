@@ -102,7 +102,7 @@ fn find_scales(rows: &[ShardRow<'_>]) -> [f64; Figure::ALL.len()] {
     })
 }
 
-/// The next number that begins with 1, 2 or 5 and goes on with zeros.
+/// Rounds up to 1, 2 or 5 times a power of ten: 130 becomes 200.
 fn round_up(value: f64) -> f64 {
     let power = 10_f64.powf(value.log10().floor());
     [1.0, 2.0, 5.0]
@@ -112,7 +112,6 @@ fn round_up(value: f64) -> f64 {
         .unwrap_or(10.0 * power)
 }
 
-/// What all rows have in common.
 struct Table<'a> {
     scales: [f64; Figure::ALL.len()],
     marks: Marks<'a>,

@@ -26,11 +26,9 @@ const MAX_UNFOLDED_SHARDS: usize = 6;
 /// Maximum number of firing checks listed per node.
 const MAX_CHECKS: usize = 4;
 
-/// Headings of the columns.
 const COLUMNS: [&str; 8] =
     ["Node", "Role", "State", "Config epoch", "Memory", "Response time", "Replication", "Bus messages"];
 
-/// Renders the section.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     let table = NodeRows { result, checks: checks_by_node(result), simulation: StopSimulation::new(result) };
     let severities = find_severities(result, Severity::P2);
@@ -61,7 +59,6 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     }
 }
 
-/// What the rows of all nodes need.
 struct NodeRows<'a> {
     result: &'a PollResult,
     checks: BTreeMap<&'a str, Vec<&'static str>>,
@@ -69,7 +66,6 @@ struct NodeRows<'a> {
 }
 
 impl NodeRows<'_> {
-    /// Renders the nodes of these shards as one table.
     fn render(&self, shards: &[&Shard]) -> Markup {
         html! {
             div.scroll tabindex="0" role="group" aria-labelledby="shards-title" {
@@ -231,7 +227,7 @@ fn render_link_state(link: &PrimaryLink) -> Markup {
     }
 }
 
-/// The answer for one node in a few words.
+/// Summarises in a few words whether one node may be stopped.
 fn summarize_stop_answer(answer: &StopAnswer) -> &'static str {
     match (answer.verdict(), answer.handovers.is_empty()) {
         (Answer::Yes, _) => "may be stopped",
@@ -241,7 +237,7 @@ fn summarize_stop_answer(answer: &StopAnswer) -> &'static str {
     }
 }
 
-/// The reasons for the answer, as one text.
+/// The reasons why a node may or may not be stopped, as one text.
 fn explain_stop_answer(answer: &StopAnswer) -> String {
     let reasons = answer.reasons.iter().chain(&answer.risks).map(|reason| reason.content.summary.as_str());
     reasons.chain(answer.unknown.iter().map(String::as_str)).collect::<Vec<_>>().join(" ")

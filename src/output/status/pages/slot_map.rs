@@ -76,7 +76,6 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     }
 }
 
-/// Draws the slots of each shard in its colour.
 fn render_shards(view: &ClusterView, shards: &[Shard]) -> Markup {
     let areas: usize = shards.iter().map(|shard| shard.slots.ranges().len()).sum();
     html! {
@@ -172,7 +171,6 @@ fn add_slots(marks: &mut BTreeMap<Highlight, SlotSet>, mark: Highlight, slots: &
     }
 }
 
-/// Describes an open migration.
 fn describe_migration(view: &ClusterView, migration: &OpenMigration) -> String {
     let [source, target] = [migration.source, migration.target]
         .map(|id| id.map_or("an unknown node".to_owned(), |id| node_label(view, id)));

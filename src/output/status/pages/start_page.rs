@@ -22,7 +22,6 @@ use rce_diagnosis::advice::Causes;
 /// Seconds between two refreshes until a cluster has a result with its own interval.
 const DEFAULT_REFRESH_SECONDS: f64 = 5.0;
 
-/// Headings of the columns.
 const COLUMNS: [&str; 7] =
     ["Verdict", "Cluster", "Findings", "Nodes reachable", "Slots covered", "Last poll", "Metrics"];
 

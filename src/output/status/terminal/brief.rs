@@ -60,7 +60,6 @@ impl BriefOptions {
         screen.finish()
     }
 
-    /// Returns the report on pasted text.
     pub fn render_paste(&self, paste: &PasteResult) -> String {
         let result = &paste.result;
         let mut screen = Screen::new(self);

@@ -281,7 +281,7 @@ fn write_findings(
     }
 }
 
-/// Writes one line for each check that has further findings in the group of this one.
+/// Writes one line for each check that has further findings in the group of the `carrier`, which is the finding with the group's summary.
 fn write_parts(out: &mut String, carrier: &Finding, result: &PollResult) -> std::fmt::Result {
     let group = carrier.group.as_ref().map(Arc::as_ptr);
     for CheckResult { check, severity, state, .. } in &result.check_results {

@@ -6,7 +6,7 @@ use rce_analysis::incidents::Incident;
 use rce_cluster::model::formats::{format_exact_duration, format_percent};
 use rce_cluster::model::time::WallClock;
 
-/// The tops of the scale from which the lowest that fits is chosen.
+/// The possible upper ends of the chart's scale. The lowest one that fits the values is used.
 const SCALES: [f32; 5] = [0.01, 0.1, 0.25, 0.5, 1.0];
 
 pub(super) fn render_chart(incident: &Incident, clock: WallClock) -> Markup {

@@ -11,7 +11,6 @@ pub(super) const HEADING: &str = "Work that may remain";
 
 pub(super) const RESTORE_WARNING: &str = "Keys that clients have deleted since the save come back, so restore only once, and only if keys are missing.";
 
-/// Explains the list of steps.
 pub(super) fn describe_list(incident: &Incident) -> String {
     let limit =
         if incident.follow_ups.is_incomplete { " Further steps are left out: see the runbooks." } else { "" };

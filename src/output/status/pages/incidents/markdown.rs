@@ -12,7 +12,6 @@ use rce_cluster::model::finding::{CHANGED_AT_SAME_TIME, Change};
 use rce_cluster::model::markdown_escape::escape_markdown;
 use rce_cluster::model::time::WallClock;
 
-/// Renders the record of an incident.
 pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident) -> String {
     let clock = status.now.wall_clock;
     write_to_string(|out| {

@@ -10,7 +10,7 @@ use rce_trackers::load::{Figure, Point};
 /// Number of units between 0 and the top of the scale.
 const HEIGHT: f64 = 32.0;
 
-/// Units above and below them, which a line at the edge needs.
+/// Units of space above and below the scale, so that a line at its edge is not cut off.
 const MARGIN: f64 = 2.0;
 
 /// The points of one shard, as they are drawn.

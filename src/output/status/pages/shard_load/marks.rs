@@ -55,21 +55,20 @@ impl MarkKind {
     }
 }
 
-/// One line of the events.
+/// A mark on the charts. It stands for one line in the list of events.
 struct Mark<'a> {
     at: MonotonicTime,
     kind: MarkKind,
     /// Whether the charts have the same event earlier. A problem that comes and goes must not displace its cause.
     is_repeated: bool,
-    /// The names of the shards that it concerns; empty for the whole cluster.
+    /// The names of the shards that the event concerns; empty for the whole cluster.
     shards: BTreeSet<&'a str>,
     text: Markup,
     letter: char,
 }
 
-/// The marks of all charts.
 pub(super) struct Marks<'a> {
-    /// The most telling first.
+    /// The marks, the most important first.
     marks: Vec<Mark<'a>>,
     /// The time at the left edge of the charts.
     start: MonotonicTime,
@@ -136,8 +135,8 @@ impl<'a> Marks<'a> {
         mark.at.seconds_since(self.start) / STEP_SECONDS as f64
     }
 
-    /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most telling one is drawn.
-    /// Repetitions are short, so that they do not hide the figures.
+    /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most important one is drawn. Repetitions are
+    /// short, so that they do not hide the figures.
     pub(super) fn render_lines(&self, shard: &str) -> Markup {
         let mut paths = BTreeMap::<MarkKind, String>::new();
         let mut drawn_steps = BTreeSet::new();
@@ -176,7 +175,6 @@ impl<'a> Marks<'a> {
     }
 }
 
-/// Renders marks in the order in which they are on the charts.
 fn render_list(marks: &[Mark<'_>], now: Now) -> Markup {
     html! {
         ol.legend {
@@ -187,7 +185,7 @@ fn render_list(marks: &[Mark<'_>], now: Now) -> Markup {
     }
 }
 
-/// Gives the marks their letters, from left to right. Each letter stands for at most so many seconds.
+/// Gives the marks their letters, from left to right. The marks that share a letter are at most `seconds` apart.
 fn assign_letters(marks: &mut [Mark<'_>], seconds: f64) {
     let mut letters = 'A'..='Z';
     let mut current = None;

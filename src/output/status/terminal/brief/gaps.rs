@@ -1,5 +1,5 @@
-//! The limits of the verdict in the brief report. A check without a result is shown only if it makes the verdict unknown,
-//! or if the user can mend it. The last line counts the others.
+//! The limits of the verdict in the brief report. A check without a result is shown only if it makes the verdict unknown, or if the
+//! user can fix it. The last line counts the others.
 
 use super::screen::Screen;
 use crate::status::facts::check_results::{not_applicable_checks, unknown_checks};
@@ -47,9 +47,10 @@ fn find_reason(check_result: &CheckResult) -> Option<(&str, &'static str)> {
     }
 }
 
-/// Adds the notes, such as that on a missing permission, with their commands. Of one command for each node, it adds the first.
+/// Adds the notes, such as that on a missing permission, with their commands. If a note has one command for each node, only the first
+/// is added.
 pub(super) fn add_notes(screen: &mut Screen<'_>, result: &PollResult) {
-    // The only note on a cluster without known nodes has the advice that its problem shows.
+    // A cluster without known nodes has only one note, and that note repeats the advice that its problem already shows.
     if result.notes.is_empty() || !result.view.failed_seeds.is_empty() {
         return;
     }

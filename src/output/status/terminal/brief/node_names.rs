@@ -9,10 +9,9 @@ use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::finding::role;
 use rce_diagnosis::checks::SPLIT_BRAIN;
 
-/// The number of digits of its id that stand for a node without an address.
+/// A node without an address is shown as this many digits of its id.
 const SHORT_ID: usize = 8;
 
-/// The names of the nodes of a cluster.
 pub(super) struct NodeNames<'a> {
     view: &'a ClusterView,
     /// For each short name, the number of nodes that have it.
@@ -37,7 +36,7 @@ impl<'a> NodeNames<'a> {
         }
     }
 
-    /// Returns the name of its pod or host without the domain. If other nodes have that name, too, returns the address.
+    /// Returns the name of a node's pod or host without the domain. If other nodes have the same name, returns the address instead.
     pub(super) fn write_short(&self, member: &Member) -> String {
         match shorten_name(self.view, member) {
             Some(name) if self.uses.get(&name) == Some(&1) => name,

@@ -15,7 +15,7 @@ const UNITS: [&str; 12] = ["%", "B", "kB", "MB", "GB", "µs", "ms", "s", "min", 
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct BriefOptions {
-    /// What it shares with the whole report.
+    /// The options that the brief report shares with the whole report.
     pub text: TextOptions,
     /// The number of columns. Only commands and single words can be longer.
     pub width: usize,
@@ -23,7 +23,6 @@ pub struct BriefOptions {
     pub wraps_verdict: bool,
 }
 
-/// The brief report while it is written.
 pub(super) struct Screen<'a> {
     options: &'a BriefOptions,
     lines: Vec<String>,
@@ -35,10 +34,10 @@ pub(super) struct Screen<'a> {
 #[derive(Default)]
 pub(super) struct Omitted {
     pub(super) has_evidence: bool,
-    /// Whether it leaves out the steps of a problem.
+    /// Whether the brief report leaves out the steps of a problem.
     pub(super) has_steps: bool,
     pub(super) has_last_resort: bool,
-    /// Whether it leaves out what pasted text cannot tell.
+    /// Whether the brief report leaves out what pasted text cannot tell.
     pub(super) has_paste_limits: bool,
     /// Whether lines of pasted text were skipped.
     pub(super) has_skipped_lines: bool,
@@ -51,7 +50,6 @@ impl<'a> Screen<'a> {
         Self { options, lines: Vec::new(), omitted: Omitted::default() }
     }
 
-    /// The options with which text is painted.
     pub(super) fn style(&self) -> &'a TextOptions {
         &self.options.text
     }

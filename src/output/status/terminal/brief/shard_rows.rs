@@ -1,4 +1,5 @@
-//! Chooses the rows of the table of the shards. A large cluster shows the shards with a problem, and the worst one of each signal.
+//! Chooses the rows of the table of the shards. For a large cluster, these are the shards with a problem, and the worst shard in each
+//! of memory, fragmentation, replication lag and gossip rate.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -25,11 +26,11 @@ const SIGNALS: [fn(&Row<'_>) -> Option<f64>; 4] =
 /// A primary with its replicas. A shard has two rows in a split brain, and one that begins with a replica if it has no primary.
 pub(super) struct Row<'a> {
     pub(super) primary: NodeFacts<'a>,
-    /// Those with a fault first, then those that lag most.
+    /// The replicas: first those with a fault, then those that lag most.
     pub(super) replicas: Vec<NodeFacts<'a>>,
-    /// The worst severity of the findings about its shard.
+    /// The worst severity of the findings about the row's shard.
     severity: Option<Severity>,
-    /// Whether one of its nodes has a fault.
+    /// Whether one of the row's nodes has a fault.
     has_fault: bool,
 }
 

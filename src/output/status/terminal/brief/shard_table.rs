@@ -1,5 +1,5 @@
-//! The table of the shards, with the four signals. A value that is not known is empty, and a column without any value is left out.
-//! A table that is too wide gets shorter cells first, and then loses columns from the right.
+//! The table of the shards, with memory, fragmentation, replication lag and gossip rate. A value that is not known is empty, and a
+//! column without any value is left out. A table that is too wide gets shorter cells first, and then loses columns from the right.
 
 use std::collections::BTreeMap;
 
@@ -38,22 +38,18 @@ const LAG: usize = 6;
 /// Maximum number of replicas with a fault that are named for one primary.
 const MAX_REPLICAS: usize = 3;
 
-/// Stands between two columns.
 const GAP: &str = "  ";
 
 const MILLION: u64 = 1_000_000;
 
-/// The cells of one line.
 type Line = [String; HEADINGS.len()];
 
-/// The cells of one column, from its heading on.
 struct Column {
     heading: &'static str,
     cells: Vec<String>,
     width: usize,
 }
 
-/// Writes the cells of a table.
 struct Cells<'a> {
     view: &'a ClusterView,
     style: &'a TextOptions,
