@@ -38,7 +38,6 @@ const LINES: [&str; 11] = [
     "total_cluster_links_buffer_limit_exceeded",
 ];
 
-/// The bus counters in one reply of a node.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct BusCounts {
     lines: [u64; LINES.len()],
@@ -81,7 +80,7 @@ pub struct BusRates {
     lines: [f64; LINES.len()],
     /// Bytes sent for `PUBLISH` and `SPUBLISH`. Valkey 9.1 and later count them.
     pub pubsub_bytes: Option<f64>,
-    /// Bytes received from clients that were no writes.
+    /// Bytes received from clients, without the bytes of writes.
     unwritten_input: Option<f64>,
 }
 
@@ -90,8 +89,9 @@ impl BusRates {
         self.lines[counter as usize]
     }
 
-    /// Estimates a lower limit of the bytes per second that clients publish. It is the input that neither writes nor `other_commands`
-    /// (per second) explain, so only large messages show in it.
+    /// Estimates a lower limit of the bytes per second that clients publish: the input that neither writes nor `other_commands` (per
+    /// second) explain. Only large messages show in the estimate. For example, 100 other commands explain 1 MB, so of 5 MB without writes,
+    /// 4 MB count as published.
     pub fn estimate_published_input(&self, other_commands: f64) -> f64 {
         self.unwritten_input.map_or(0.0, |input| (input - other_commands * MAX_REQUEST_BYTES).max(0.0))
     }

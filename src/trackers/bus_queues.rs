@@ -42,7 +42,7 @@ const IDLE_BYTES_PER_PEER: u64 = 32_000;
 pub struct BusQueue {
     /// The memory of all bus links of the node, in bytes; `None` unless that is more than idle links take.
     pub bytes: Option<u64>,
-    /// Bytes per second by which that memory keeps growing.
+    /// Bytes per second by which the memory of the bus links keeps growing.
     pub growth: Option<f64>,
     /// The latest late ping, if pings have been late for some time.
     pub late_ping: Option<LatePing>,
@@ -50,7 +50,7 @@ pub struct BusQueue {
     pub closed_links: Option<ClosedLinks>,
     /// Whether the messages may wait for a peer that is frozen or cut off.
     pub is_for_absent_peer: bool,
-    /// Whether messages wait, and the node was not observed for long enough to judge that.
+    /// Whether messages wait, and the node was not observed for long enough to judge whether the queue is a problem.
     pub is_undecided: bool,
 }
 

@@ -23,7 +23,7 @@ const TOPOLOGY_MESSAGES: [&str; 4] = [
     "cluster_stats_messages_update_sent",
 ];
 
-/// The counters in one reply. They are two arrays, because an `Option` for each counter would nearly double the memory.
+/// The counters in one reply. The struct has two arrays, because an `Option` for each counter would nearly double the memory.
 #[derive(Clone, Copy, Debug)]
 struct Counts {
     values: [u64; Counter::ALL.len()],
@@ -44,7 +44,6 @@ impl Counts {
     }
 }
 
-/// Counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CounterRateTracker {
     counters: BTreeMap<NodeId, Readings<(Counts, Option<BusCounts>)>>,
@@ -161,7 +160,7 @@ impl Counter {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct CounterRates {
     rates: [Option<f64>; Counter::ALL.len()],
-    /// The rates of the bus counters. They are 0 while the rate of bus messages is unknown.
+    /// The rates of the bus counters. These rates are 0 while the rate of bus messages is unknown.
     #[doc(hidden)]
     pub bus: BusRates,
 }
@@ -177,7 +176,7 @@ impl CounterRates {
         self.rates[counter as usize]
     }
 
-    /// Whether the node closes connections for their buffers. It counts no error for the requests that are lost with them.
+    /// Whether the node closes connections for their buffers. A server counts no error for the requests that are lost with them.
     pub(crate) fn closes_clients(&self) -> bool {
         let is_growing = |counter| self.get(counter).is_some_and(|rate| rate > 0.0);
         is_growing(Counter::EvictedClients) || is_growing(Counter::BufferDisconnections)

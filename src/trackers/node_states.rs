@@ -52,7 +52,6 @@ pub(super) use work::WorkFacts;
 /// Seconds after an outage in which a changed setting may have been changed during it. Settings are read once a minute.
 const MAX_READING_DELAY: f64 = 120.0;
 
-/// The states of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct NodeStateTracker {
     nodes: BTreeMap<NodeId, NodeState>,
@@ -62,7 +61,7 @@ pub(super) struct NodeStateTracker {
 struct NodeState {
     #[serde(skip)]
     state_failure: Option<StateFailure>,
-    /// Whether a poll of this process has shown its `cluster_state`.
+    /// Whether a poll of this process has shown the node's `cluster_state`.
     #[serde(skip)]
     has_reported_state: bool,
     last_save: LastSave,
@@ -110,7 +109,6 @@ struct NodeState {
     keys: StoredSaveTimes,
 }
 
-/// How the last RDB save ended.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum LastSave {
@@ -371,11 +369,11 @@ impl NodeState {
 /// Since when a node has reported `cluster_state:fail`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateFailure {
-    /// Time of the first poll that showed it.
+    /// Time of the first poll that showed `cluster_state:fail`.
     pub since: MonotonicTime,
-    /// Whether that poll had the first reply of the node to the exporter, so that the state may have begun long before.
+    /// Whether the poll at `since` had the first reply of the node to the exporter, so that the state may have begun long before.
     pub may_be_older: bool,
-    /// The last poll in which it reported slots without a healthy owner: the usual cause.
+    /// The last poll in which the node reported slots without a healthy owner, which is the usual cause.
     pub cause_seen_at: Option<MonotonicTime>,
 }
 

@@ -50,8 +50,8 @@ impl LastReplies {
 pub struct PreviousPoll {
     /// The previous view; `None` in the first poll.
     pub view: Option<Arc<ClusterView>>,
-    /// Previous snapshot of each member, by index in the current view; `None` if the server was restarted since then. If the member
-    /// did not reply in the previous poll, it is that of its last reply, unless that is old. Empty in the first poll.
+    /// Previous snapshot of each member, by index in the current view; `None` if the server was restarted since then. If the member did not
+    /// reply in the previous poll, the snapshot is from its last reply, unless that reply is old. Empty in the first poll.
     pub snapshots: Vec<Option<Arc<NodeSnapshot>>>,
 }
 

@@ -21,7 +21,6 @@ const MAX_RESTART_AGE: f64 = 86_400.0;
 /// Number of restarts that are kept.
 const MAX_RESTARTS: usize = 256;
 
-/// The process of each member, and the recent restarts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RestartTracker {
     processes: BTreeMap<NodeId, WatchedProcess>,

@@ -39,7 +39,7 @@ pub struct HistorySummary {
     pub slot_conflicts: SlotConflicts,
     /// Replication lag, by index of the member.
     pub replication_lags: Vec<Option<ReplicationLag>>,
-    /// The parts and the course of each lag, in the same order.
+    /// The parts and the course of each lag, by index of the member.
     #[doc(hidden)]
     pub lag_details: Vec<Option<LagDetails>>,
     /// Clock offset of each member, by its index; `None` if it did not report its time.

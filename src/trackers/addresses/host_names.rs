@@ -77,8 +77,8 @@ impl HostNameTracker {
         others.clone().all(|other| other != pod) && others.any(|other| other.service == pod.service)
     }
 
-    /// Chooses the name to show for each node: the first part of its name, or the whole name if another name has the same first part.
-    /// A node whose label is already its name needs none.
+    /// Chooses the name to show for each node: the first part of its name, or the whole name if another name has the same first part. A
+    /// node whose label is already its host name gets no entry.
     fn shorten_names(&self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
         let mut by_start: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for name in self.names.values() {

@@ -7,7 +7,8 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds for which a closing is remembered.
 const WINDOW_SECONDS: f64 = 900.0;
 
-/// A series of closed links ends when this multiple of its usual pause has passed without another closed link.
+/// A series of closed links ends when this multiple of its usual pause has passed without another closed link. For example, if a link was
+/// closed every 40 s, the series ends 60 s after the last closing.
 const PAUSE_FACTOR: f64 = 1.5;
 
 /// Seconds without a closing after which a series ends at the earliest.
@@ -18,7 +19,6 @@ pub fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {
     snapshot.cluster_info.as_ref().ok()?.lines.unsigned("total_cluster_links_buffer_limit_exceeded")
 }
 
-/// The links that a node has closed lately.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ClosedLinks {
     pub count: u64,

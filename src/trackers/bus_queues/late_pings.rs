@@ -7,7 +7,8 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds for which pings must have been late. A burst drains in less time.
 const MIN_SECONDS: f64 = 20.0;
 
-/// After a pong, up to half a node timeout passes until the next ping. That ping gets these seconds to be seen as late.
+/// Seconds that the next ping gets to show up as late before a series of late pings ends. They are added to half a node timeout, which can
+/// pass between a pong and the next ping.
 const SECONDS_TO_BE_SEEN: f64 = 20.0;
 
 /// The ping of a node that has waited longest for its pong.
@@ -17,7 +18,7 @@ pub struct LatePing {
     pub seconds: f64,
     /// The number of peers whose pongs are late.
     pub late_peers: usize,
-    /// When the node table was read that shows the ping.
+    /// When the node table that shows the ping was read.
     seen_at: MonotonicTime,
 }
 

@@ -1,4 +1,4 @@
-//! Decides whether the send buffers of a node keep growing. Those of a busy link that keeps up rise and fall.
+//! Decides whether the send buffers of a node keep growing. The buffers of a busy link that keeps up rise and fall.
 
 use super::MIN_QUEUE_BYTES;
 use rce_cluster::model::time::MonotonicTime;
@@ -9,7 +9,7 @@ const MIN_SECONDS: f64 = 30.0;
 /// Seconds without a new peak after which the buffers stand still. Redis 7.0 enlarges a buffer in steps of a megabyte.
 const MAX_SECONDS_SINCE_PEAK: f64 = 20.0;
 
-/// Share of their peak below which the buffers have drained.
+/// The buffers count as drained when they fall below this share of their peak.
 const DRAINED_SHARE: f64 = 0.9;
 
 /// A time in which the buffers have not drained.

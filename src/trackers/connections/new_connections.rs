@@ -14,7 +14,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Shortest time between two samples that are kept, in seconds: a little less than five, because polls start early or late.
 const SAMPLE_INTERVAL: f64 = 4.5;
 
-/// Time over which rejected connections are counted, in seconds. A single peak must leave it before the hold of the check ends.
+/// Time over which rejected connections are counted, in seconds. A single peak must leave this window before the hold of the check ends.
 const REJECTION_WINDOW: f64 = 15.0;
 
 /// Time without any accepted connection that counts as a standstill, in seconds.
@@ -50,7 +50,6 @@ struct ConnectionSeries {
     summary: NewConnections,
 }
 
-/// The connection counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NewConnectionTracker {
     nodes: BTreeMap<NodeId, ConnectionSeries>,
@@ -59,7 +58,7 @@ pub(crate) struct NewConnectionTracker {
 impl NewConnectionTracker {
     /// Adds a view, and returns the summaries of the nodes to which a probe or the query has failed.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
-        // The last reply of a node no longer explains its silence once its peers miss it, too.
+        // Forgets a silent node once its peers miss it, too, because its last reply then does not explain its silence.
         self.nodes.retain(|id, _| view.member(*id).is_some_and(|node| node.is_up() || node.flagged_by == 0));
 
         let mut summaries = BTreeMap::new();
@@ -192,7 +191,7 @@ pub struct NewConnections {
 /// A time in which `total_connections_received` has not grown.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Standstill {
-    /// How long it has lasted, in seconds.
+    /// How long the standstill has lasted, in seconds.
     pub seconds: f64,
     /// Connections per second before the standstill, without those of exporters.
     pub usual_per_second: f64,

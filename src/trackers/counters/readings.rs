@@ -7,13 +7,12 @@ use super::process::Process;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Which readings are kept.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Window {
-    /// The seconds that the readings cover. A reading is dropped once the next one is at least so old.
+    /// The seconds that the readings cover. A reading is dropped once the next one is at least this many seconds old.
     pub(crate) seconds: f64,
-    /// Shortest time between two readings, in seconds. It limits their number, whatever the poll interval. The newest reading is
-    /// always kept.
+    /// Shortest time between two readings, in seconds. The spacing limits the number of readings, whatever the poll interval. The newest
+    /// reading is always kept.
     pub(crate) spacing: f64,
 }
 
@@ -66,8 +65,8 @@ impl<T> Readings<T> {
             return Continuity::Restarted;
         }
 
-        // After a reload, the exporter counts its own commands and connections from zero. The earlier ones would seem to be those
-        // of clients.
+        // After a reload, the exporter counts its own commands and connections from zero. The readings are dropped, because the exporter's
+        // earlier commands would seem to be commands of clients.
         if measure_growth(snapshot.exporter_commands, own_before).is_none() {
             self.clear();
         }
@@ -134,7 +133,6 @@ impl<T> Readings<T> {
         })
     }
 
-    /// The newest reading.
     pub(crate) fn last(&self) -> Option<&T> {
         self.all.back().map(|(_, last)| last)
     }

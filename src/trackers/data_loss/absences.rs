@@ -31,7 +31,7 @@ pub const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "c
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Absence {
     pub successor: NodeId,
-    /// Whether the exporter has seen the absence begin, and has polled since. Only then can it rule out a loss.
+    /// Whether the exporter has seen the absence begin, and has polled since. Only then can the exporter rule out a loss.
     pub is_observed: bool,
     /// The node has writes that its successor never got.
     pub has_own_writes: bool,
@@ -100,14 +100,13 @@ struct SinceApplied {
     has_missed_loss_of_slots: bool,
     #[serde(default)]
     has_missed_migration: bool,
-    /// The exporter was away for long.
+    /// Whether the exporter was away for so long that it may have missed a loss.
     is_unobserved: bool,
     /// The successor, and its calls of [`DELETING_COMMANDS`] when they were first read.
     #[serde(skip)]
     first_deletes: Option<(NodeId, u64)>,
 }
 
-/// The copies of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct AbsenceTracker {
     nodes: BTreeMap<NodeId, NodeCopy>,
@@ -233,7 +232,8 @@ impl AbsenceTracker {
         is_linked
     }
 
-    /// The state of a primary that a replica has reached: that of this poll, or else that of its previous reply.
+    /// Finds the latest state of a primary whose writes a replica has applied. That is the state of this poll if the replica has reached
+    /// the present offset, or else the state of the primary's previous reply. Returns `None` if the replica has reached neither.
     fn find_applied_state(&self, primary: &Member, replica: &Position) -> Option<OwnerState> {
         if primary.replication()?.offset? <= replica.offset {
             return Some(OwnerState::from_owner(primary, replica.at));
@@ -353,7 +353,7 @@ impl NodeCopy {
         }
     }
 
-    /// Returns the deletes of the successor since the absence began, or since its counters did.
+    /// Counts the delete commands that the successor has run since the absence began, or since its counters started again.
     fn follow_deletes(&mut self, successor: &Member) -> u64 {
         if !successor.is_up() {
             return 0;
@@ -386,7 +386,8 @@ impl NodeCopy {
     }
 }
 
-/// A restarted former primary claims its slots for a moment, until it learns of its successor.
+/// Whether a member owns slots and is a voting primary. Its own claim is not enough, because a restarted former primary claims its slots
+/// for a moment, until it learns of its successor.
 fn is_owner(view: &ClusterView, member: &Member) -> bool {
     member.owns_slots() && view.is_voting_primary(member.id)
 }

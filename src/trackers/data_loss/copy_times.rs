@@ -16,11 +16,12 @@ const ROUNDING: f64 = 2.0;
 /// The times of the copies of one node, as its last reply has shown them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyTimes {
-    /// A server saves again when it is shut down, so the file of a stopped node can be newer than this.
+    /// The time up to which the node's RDB file has its keys. A server saves again when it is shut down, so the file of a stopped node can
+    /// be newer than this.
     pub file: Option<FileTime>,
     /// When a replica last received data from its primary.
     pub received_at: Option<MonotonicTime>,
-    /// The replication offset of a replica at that time.
+    /// The replication offset of a replica at `received_at`.
     offset: Option<u64>,
 }
 
@@ -28,12 +29,11 @@ pub struct CopyTimes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileTime {
     pub until: MonotonicTime,
-    /// The process has never saved. It then reports the time of its start, and its file can be of any age.
+    /// Whether the process has never saved. It then reports the time of its start as its last save, and its file can be of any age.
     pub may_be_older: bool,
 }
 
 impl CopyTimes {
-    /// Adds what a poll shows about a node.
     pub(crate) fn update(&mut self, view: &ClusterView, member: &Member) {
         let Some(snapshot) = member.snapshot_with_info() else { return };
         if member.is_loading() {
@@ -66,7 +66,8 @@ impl CopyTimes {
     }
 }
 
-/// Returns `None` if the clock of the server was set back to before its last save.
+/// Reads the time up to which the RDB file of a node has its keys. Returns `None` if the clock of the server was set back to before its
+/// last save.
 fn read_file_time(view: &ClusterView, snapshot: &NodeSnapshot) -> Option<FileTime> {
     let saved_at = snapshot.unsigned("rdb_last_save_time")? as f64;
     let age = snapshot.server_time(view.wall_clock).as_seconds() - saved_at;

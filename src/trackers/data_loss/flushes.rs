@@ -80,7 +80,6 @@ struct NodeState {
     flushed_at: Option<MonotonicTime>,
 }
 
-/// The flushes of a cluster, and what detects the next.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FlushTracker {
     nodes: BTreeMap<NodeId, NodeState>,
@@ -92,7 +91,7 @@ pub(crate) struct FlushTracker {
 }
 
 impl FlushTracker {
-    /// Adds a view. A flush is kept for so many seconds.
+    /// Adds a view. `seconds` is the time for which a flush is kept.
     pub(crate) fn update(&mut self, view: &ClusterView, seconds: f64) -> Flushes {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         self.aofs.retain(|id, _| view.member(*id).is_some());

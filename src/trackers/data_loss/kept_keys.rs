@@ -195,7 +195,9 @@ impl Counted {
     }
 }
 
-/// How many more keys than its primary a replica has, at least and at most; `None` unless it receives the writes of that primary.
+/// Returns a lower and an upper limit of how many more keys a replica has than its primary; `None` unless the replica receives the writes
+/// of that primary. The lag causes the uncertainty. For example, a lag of 700 bytes can hide 100 keys, so a difference of 1000 keys gives
+/// 900 and 1100.
 fn bound_surplus(view: &ClusterView, replica: &Member) -> Option<(u64, u64)> {
     let primary = view.primary_of(replica).filter(|it| it.owns_slots() && it.is_followed_by(replica))?;
     let lag = primary.replication()?.offset?.abs_diff(replica.replication()?.offset?) / MIN_BYTES_PER_KEY;

@@ -14,15 +14,15 @@ const MIN_TIME_TO_LIVE: f64 = 600.0;
 /// The keys of a node, without those that it treats as a cache.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct KeyCounts {
-    /// Whether it treats all keys as a cache.
+    /// Whether the node treats all keys as a cache.
     pub(super) is_cache: bool,
     without_ttl: u64,
     /// For each database: number of keys with a time to live, and its average in seconds.
     with_ttl: Vec<(u64, f64)>,
-    /// Whether its policy would let it evict the keys with a time to live.
+    /// Whether the node's policy would let it evict the keys with a time to live.
     #[serde(default)]
     may_evict_with_ttl: bool,
-    /// Whether its policy would let it evict the other keys.
+    /// Whether the node's policy would let it evict the keys without a time to live.
     #[serde(default)]
     may_evict_without_ttl: bool,
 }
@@ -74,7 +74,7 @@ impl KeyCounts {
         self.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add)
     }
 
-    /// The keys that should still be there after this time.
+    /// Counts the keys that should still exist after `seconds`.
     pub(super) fn remaining_after(&self, seconds: f64) -> LastingKeys {
         let remaining = self.with_ttl.iter().filter(|(_, ttl)| *ttl >= seconds + MIN_TIME_TO_LIVE);
         let all = remaining.map(|(keys, _)| *keys).fold(self.without_ttl, u64::saturating_add);

@@ -17,7 +17,7 @@ use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{Presence, find_winner};
 
-/// A primary counts as taking writes for so many seconds after the last write that a poll has shown.
+/// A primary counts as taking writes for this many seconds after the last write that a poll has shown.
 const QUIET_SECONDS: f64 = 300.0;
 
 /// The last writes of a primary.
@@ -25,17 +25,19 @@ const QUIET_SECONDS: f64 = 300.0;
 pub(crate) struct LastWrites {
     /// The offset that a replica must reach, with the time of the primary's last reply; `None` if the primary has never replied.
     offset: Option<(u64, MonotonicTime)>,
-    /// The replicas that may have all of them.
+    /// The replicas that may have all of the primary's last writes.
     receivers: Vec<NodeId>,
     /// Whether the primary claimed no slots at its last reply, and so took no writes.
     is_idle: bool,
     /// The last reply that showed a new write of a client.
     #[serde(default)]
     written_at: Option<MonotonicTime>,
-    /// At its last reply, it refused writes because it was cut off, or no client had written for [`QUIET_SECONDS`].
+    /// Whether the primary took no writes at its last reply: it refused them because it was cut off, or no client had written for
+    /// [`QUIET_SECONDS`].
     #[serde(default)]
     is_quiet: bool,
-    /// A poll since its last reply has not reached its host, so it may have served other clients before it stopped.
+    /// Whether a poll since the primary's last reply has failed to reach its host. The primary may then have served other clients before it
+    /// stopped.
     #[serde(default)]
     was_out_of_reach: bool,
 }
@@ -52,7 +54,8 @@ pub enum Replicated {
 }
 
 impl LastWrites {
-    /// `None` if no poll has shown the primary, and nothing speaks against its replicas.
+    /// Decides whether a replica has the last writes of `primary`. Returns `None` if no poll has shown the primary, and nothing suggests
+    /// that its replicas lack writes.
     pub(crate) fn judge(&self, view: &ClusterView, primary: &Member) -> Option<Replicated> {
         if self.receivers.is_empty() && !self.is_idle {
             return Some(Replicated::Incompletely);
@@ -76,7 +79,7 @@ impl LastWrites {
         self.is_quiet = self.written_at.is_none_or(|at| now.seconds_since(at) >= QUIET_SECONDS);
     }
 
-    /// Removes the replicas that turn out to lack writes. Once one of them is promoted, the others copy it.
+    /// Removes the replicas that turn out to lack writes. Once a replica is promoted, the other replicas copy that replica.
     fn follow_receivers(&mut self, view: &ClusterView) {
         let offset = self.offset.map_or(0, |(offset, _)| offset);
         let is_promoted = |id: &NodeId| view.member(*id).is_some_and(Member::owns_slots);
@@ -88,7 +91,6 @@ impl LastWrites {
     }
 }
 
-/// Adds what a poll shows about a node.
 pub(crate) fn update_last_writes(
     known: &mut Option<LastWrites>,
     member: &Member,

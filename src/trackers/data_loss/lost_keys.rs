@@ -80,13 +80,13 @@ struct SlotOwner {
     keys_elsewhere: Option<u64>,
 }
 
-/// What held the keys.
+/// What held the keys of an owner's slots at the last reply.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Holder {
     /// This process of the owner.
     Process(Process),
-    /// The previous primary: the owner took over and has not replied since.
+    /// The previous primary held the keys. The present owner has taken over, and has not replied since.
     PreviousPrimary(NodeId),
 }
 
@@ -217,8 +217,8 @@ impl DataLossTracker {
     }
 }
 
-/// The keys of a restarted server that have expired: before it loaded an RDB file, or since it loaded an AOF. The average time to
-/// live does not show them if short and long lives are mixed.
+/// Counts the expired keys of a restarted server. They have expired before it loaded an RDB file, or since it loaded an AOF. The average
+/// time to live does not show them if short and long lives are mixed.
 fn count_expired(
     member: &Member,
     snapshot: &NodeSnapshot,
@@ -230,7 +230,8 @@ fn count_expired(
     }
 
     let with_ttl = last.map(|last| last.keys.count_with_ttl());
-    // Redis 6.2 does not count them. If it may have loaded its keys from a file, all with a time to live may have expired.
+    // Redis 6.2 does not count the keys that had expired at the load. If it may have loaded its keys from a file, all keys with a time to
+    // live may have expired.
     let has_keys = member.count_shard_keys().is_some_and(|keys| keys > 0);
     let assumed = if has_keys && count_keys_at_start(member) != Some(0) { with_ttl } else { None };
     let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(assumed).unwrap_or(0);
@@ -283,8 +284,8 @@ impl SlotOwner {
         Some(PossibleLoss { keys, held_until: Some(self.replied_at), cause })
     }
 
-    /// The keys that may have left with slots since the last reply; `None` if that is not known. One slot can have all keys of its
-    /// owner, but the other owners have then gained as many.
+    /// Counts the keys that may have left with slots since the last reply. One slot can have all keys of its owner, so the result is what
+    /// the other owners have gained in that time. Returns `None` if their keys are not known, or if more than half of the slots have left.
     fn count_moved_out(&self, member: &Member, keys_elsewhere: Option<u64>) -> Option<u64> {
         let released = self.slots.difference(&member.slots);
         if released.is_empty() {

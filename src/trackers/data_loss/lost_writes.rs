@@ -19,7 +19,7 @@ use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{Histories, is_cache};
 
-/// Number of marks that are kept. Older ones lie further apart, which only lowers the proven number of writes.
+/// Number of marks (see `Mark`) that are kept. Older marks lie further apart, which only lowers the proven number of writes.
 const MAX_MARKS: usize = 24;
 
 /// The commands with which a person saves the keys of a node.
@@ -30,9 +30,9 @@ const SAVING_COMMANDS: [&str; 2] = ["dump", "bgsave"];
 pub struct LostWrites {
     /// The primary that the node has copied, or the node itself if it has restarted from an older snapshot.
     pub new_primary: NodeId,
-    /// The lowest number of write commands.
+    /// A lower limit of the number of lost write commands.
     pub commands: u64,
-    /// Their lowest size in the replication stream.
+    /// A lower limit of the bytes that the lost writes took in the replication stream.
     pub bytes: u64,
     /// A time before the first lost write.
     pub after: MonotonicTime,
@@ -43,19 +43,18 @@ pub struct LostWrites {
     /// Whether the node was allowed to evict the keys, although it did not need to.
     #[serde(default)]
     pub may_be_cache: bool,
-    /// Whether no poll is known before the first of them. `after` is then only the first poll that showed the node as a primary.
+    /// Whether no poll is known before the first lost write. `after` is then only the first poll that showed the node as a primary.
     #[serde(default)]
     pub may_be_older: bool,
 }
 
-/// The successful calls of a node.
 #[derive(Clone, Copy, Debug, Default)]
 struct Calls {
     writes: u64,
     saves: u64,
 }
 
-/// The calls that were counted up to an offset.
+/// The calls that a primary had counted when it was at a certain replication offset.
 #[derive(Clone, Copy, Debug)]
 struct Mark {
     at: MonotonicTime,
@@ -75,7 +74,6 @@ pub(crate) struct ReplicatedMark {
 /// The writes of a node in its last time as a primary.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WriteHistory {
-    /// The replication id of the node.
     replid: String,
     /// The replication id of the primary that the node replaced, with the offset at which the node left that history.
     parent: Option<(String, u64)>,
@@ -125,7 +123,7 @@ impl WriteHistory {
         Some(LostWrites { may_be_cache, ..loss })
     }
 
-    /// The lowest number of write commands that have followed an offset.
+    /// Returns a lower limit of the number of write commands that the node has run after an offset.
     pub(super) fn count_writes_after(&self, offset: u64) -> u64 {
         let first = self.marks.iter().find(|mark| mark.offset >= offset);
         first.zip(self.marks.last()).map_or(0, |(first, last)| last.calls.writes - first.calls.writes)
@@ -167,7 +165,8 @@ impl WriteHistory {
         }
     }
 
-    /// Removes the mark that leaves the smallest gap for its age. The first and the last one stay.
+    /// Removes the mark whose neighbours are closest together in relation to its age. For example, a gap of 60 s an hour ago counts as
+    /// smaller than a gap of 10 s a minute ago. The first and the last mark stay.
     fn remove_closest_mark(&mut self, now: MonotonicTime) {
         let gaps =
             self.marks.windows(3).map(|it| it[2].at.seconds_since(it[0].at) / now.seconds_since(it[1].at));

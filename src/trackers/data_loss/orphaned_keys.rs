@@ -22,7 +22,7 @@ pub(crate) fn update_orphaned_keys(
     for snapshot in view.snapshots() {
         let (Ok(count), Ok(reply)) = (&snapshot.full_key_count, &snapshot.cluster_nodes) else { continue };
         if reply.own_row().is_some_and(|row| row.primary.is_some()) {
-            // `kept_keys` reads the counts of replicas.
+            // Replicas are skipped here, because `kept_keys` reads their counts.
             continue;
         }
 
@@ -76,9 +76,9 @@ pub struct OrphanedKeys {
     /// `DBSIZE` minus the keys in owned and importing slots. It is the lowest result of the last key counts in a row that found
     /// orphaned keys, and 0 if the last count found none.
     pub keys: u64,
-    /// Their slots. Empty on Redis 8.4 and later, which count no keys in slots that the node does not own.
+    /// The slots of the orphaned keys. Empty on Redis 8.4 and later, which count no keys in slots that the node does not own.
     pub slots: SlotSet,
-    /// Number of consecutive key counts that found some.
+    /// Number of consecutive key counts that found orphaned keys.
     pub confirmations: u32,
     /// Time of the last key count.
     pub counted_at: MonotonicTime,

@@ -20,12 +20,12 @@ impl Position {
         Some(Self { at, replid: own.replid.clone(), offset: own.offset? })
     }
 
-    /// Whether a promoted node got the writes up to here; `None` if its replication ids do not show that.
+    /// Whether a promoted node got the writes up to this position; `None` if its replication ids do not show that.
     pub(super) fn was_reached_by(&self, promoted: &Member, writes: &ClientWrites) -> Option<bool> {
         Some(promoted.measure_missing(&self.replid, writes.find_last_write(&self.replid, self.offset))? == 0)
     }
 
-    /// Whether a restarted primary has loaded an RDB file with the writes up to here.
+    /// Whether a restarted primary has loaded an RDB file with the writes up to this position.
     pub(super) fn is_in_file_of(&self, restarted: &Member) -> bool {
         restarted.replication().is_some_and(|own| own.replid2 == self.replid)
             && restarted.measure_missing(&self.replid, self.offset) == Some(0)

@@ -35,9 +35,7 @@ pub(crate) struct RollbackTracker {
 #[derive(Clone, Debug)]
 struct Rollback {
     loss: LostWrites,
-    /// The replication id of the old process.
     replid: String,
-    /// The offset of the old process at its last reply.
     offset: u64,
 }
 
@@ -64,7 +62,7 @@ struct SaveHistory {
     last: SaveReading,
     /// The last reply without a running save.
     last_idle: Option<SaveReading>,
-    /// The last such reply before the latest save began.
+    /// The last reply without a running save before the latest save began.
     before_save: Option<SaveReading>,
     /// When the last save before the first reply of the process began.
     first_save_at: MonotonicTime,

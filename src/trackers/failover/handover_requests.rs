@@ -29,14 +29,13 @@ const MAX_UNOBSERVED: f64 = 300.0;
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct HandoverRequests {
     pub node: NodeId,
-    /// Time of the poll that showed them.
+    /// Time of the poll that showed the requests.
     pub seen_at: MonotonicTime,
     pub count: u32,
     /// Whether the node has another role or epoch than before, as after a handover that succeeds.
     pub has_changed_roles: bool,
 }
 
-/// The recent requests of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct HandoverRequestTracker {
     requests: Arc<Vec<HandoverRequests>>,

@@ -20,7 +20,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// the request, one more for the roles, and half of one because polls start late.
 const MAX_REQUEST_AGE: f64 = 2.5;
 
-/// How long the count of the new primary may take, in poll intervals. That allows for one missed poll.
+/// How long the exporter waits for the new primary's count of `CLUSTER FAILOVER`, in poll intervals. That allows for one missed poll.
 const MAX_WAIT: f64 = 2.5;
 
 /// The messages that announce a failed node. Every automatic failover follows one of them.
@@ -108,14 +108,12 @@ fn count_calls(snapshot: &NodeSnapshot) -> Option<u64> {
     Some(counts.find("cluster|failover").unwrap_or_default().count_successes())
 }
 
-/// The requests for handovers of all members.
 #[derive(Clone, Debug, Default)]
 pub(super) struct HandoverTracker {
     nodes: BTreeMap<NodeId, NodeCounters>,
 }
 
 impl HandoverTracker {
-    /// Adds a view.
     pub(super) fn update(&mut self, view: &ClusterView) {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {

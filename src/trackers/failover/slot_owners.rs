@@ -14,8 +14,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, OutageReason};
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Longest silence of a node that its peers do not flag, as a multiple of the node timeout: they send a ping after half of
-/// it, and wait for the reply for all of it.
+/// Longest silence of a node that its peers do not flag, as a multiple of the node timeout: they send a ping after half of it, and wait for
+/// the reply for all of it. With a node timeout of 15 s, that is 22.5 s.
 const MAX_UNFLAGGED_SILENCE: f64 = 1.5;
 
 /// Longest time between two polls, in seconds, that counts as a gap if the owner served clients in the first one. After a
@@ -29,7 +29,7 @@ struct Owner {
     shard: Arc<str>,
     /// The slots of this owner for which no later owner is known.
     slots: SlotSet,
-    /// The last poll in which it served clients.
+    /// The last poll in which the owner served clients.
     served_at: MonotonicTime,
     /// Whether the owner did not reply, or served no clients, in a poll after `served_at`.
     is_silent: bool,
@@ -43,11 +43,8 @@ struct Owner {
 /// Slots that have another owner than before.
 #[derive(Clone, Debug)]
 pub(super) struct Takeover {
-    /// The last known owner.
     pub(super) old_owner: NodeId,
-    /// The label of the old owner.
     pub(super) old_label: Arc<str>,
-    /// The shard of the old owner.
     pub(super) old_shard: Arc<str>,
     /// Whether the new owner had other slots.
     pub(super) had_slots: bool,
@@ -58,7 +55,6 @@ pub(super) struct Takeover {
     pub(super) has_replied: bool,
 }
 
-/// The last known owners of all slots.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SlotOwnerTracker {
     owners: BTreeMap<NodeId, Owner>,

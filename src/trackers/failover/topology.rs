@@ -21,7 +21,6 @@ use rce_cluster::model::time::MonotonicTime;
 struct LastKnownNode {
     label: Arc<str>,
     shard: Arc<str>,
-    /// The last known address.
     announced: Option<Address>,
     role: Option<Role>,
     primary: Option<NodeId>,
@@ -32,7 +31,6 @@ struct LastKnownNode {
     joined_at: Option<MonotonicTime>,
 }
 
-/// Last known topology, and the changes that were seen.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct TopologyTracker {
     known: BTreeMap<NodeId, LastKnownNode>,
@@ -168,8 +166,9 @@ impl TopologyTracker {
         events
     }
 
-    /// Whether a failed node was taken out of the cluster, and is only still listed. That holds for a primary that had no slots at
-    /// its last reply. It holds for a replica if as many replicas have joined its shard since as have failed.
+    /// Whether a failed node was taken out of the cluster, and is only still listed. That holds for a primary that had no slots at its last
+    /// reply. It holds for a failed replica if its shard has got at least as many new replicas since the replica's last reply as it has
+    /// failed replicas.
     fn was_removed(&self, id: NodeId) -> bool {
         let Some(node) = self.known.get(&id).filter(|node| node.replied_at.is_some()) else { return false };
         if node.role == Some(Role::Primary) {
@@ -317,7 +316,7 @@ fn causes_redirects(change: &TopologyChange) -> bool {
 pub struct ChangeTotals {
     /// Failovers, planned or not.
     pub failovers: u64,
-    /// By kind, in the order of [`TopologyChange::KINDS`].
+    /// The number of changes of each kind, in the order of [`TopologyChange::KINDS`].
     pub changes: [u64; TopologyChange::KINDS.len()],
 }
 
@@ -339,7 +338,7 @@ pub struct Failover {
     #[doc(hidden)]
     #[serde(default)]
     pub has_old_primary_replied: bool,
-    /// Whether it is a confirmed handover.
+    /// Whether the failover is a confirmed handover.
     #[doc(hidden)]
     #[serde(default)]
     pub is_handover: bool,

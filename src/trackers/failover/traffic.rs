@@ -22,7 +22,8 @@ use rce_cluster::model::event_log::{Event, NodeChange, TopologyChange};
 use rce_cluster::model::time::MonotonicTime;
 use reading::{Rates, TrafficReading};
 
-/// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.
+/// Commands per second that a shard must have had before a failover for its traffic to be compared. Fewer commands may come from health
+/// checks and monitors.
 const MIN_COMMANDS: f64 = 20.0;
 
 /// The fewest windows that show the usual rate.
@@ -46,7 +47,8 @@ struct NodeTraffic {
     #[serde(skip)]
     readings: Readings<TrafficReading>,
     latest: Rates,
-    /// Commands per second of its shard while it is the primary, oldest first. A failover passes them on.
+    /// Commands per second of the node's shard in each window in which the node was the primary, oldest first. After a failover, the new
+    /// primary takes these values over.
     commands: VecDeque<f64>,
 }
 
@@ -83,19 +85,18 @@ struct WatchedFailover {
     slots: u32,
     /// Keys per second that clients read from the replicas of the shard before the failover.
     replica_lookups: f64,
-    /// Commands per second of the other shards before.
+    /// Commands per second of the other shards before the failover.
     other_commands: f64,
     /// The readings of the last window, of each node of the shard.
     #[serde(skip)]
     readings: BTreeMap<NodeId, Readings<TrafficReading>>,
 }
 
-/// The traffic of all nodes, and the recent failovers.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct TrafficTracker {
     sampled_at: Option<MonotonicTime>,
     nodes: BTreeMap<NodeId, NodeTraffic>,
-    /// By new primary.
+    /// The failovers, by their new primary.
     failovers: BTreeMap<NodeId, WatchedFailover>,
     /// Events that are not in the log yet.
     #[serde(skip)]
@@ -126,7 +127,8 @@ impl TrafficTracker {
         }
 
         for (id, mut failover) in std::mem::take(&mut self.failovers) {
-            // If the number of its slots has changed, the traffic of the shard cannot be compared with that before the failover.
+            // If the number of the new primary's slots has changed, the traffic of the shard cannot be compared with that before the
+            // failover.
             let is_comparable = |new: &&Member| new.slots.len() == failover.slots || !new.is_up();
             let Some(new) = view.member(id).filter(is_comparable) else { continue };
 
@@ -340,7 +342,7 @@ impl WatchedFailover {
         )
     }
 
-    /// The event, once the commands have sufficed for [`CONFIRMING_WINDOWS`].
+    /// Returns the event that the traffic is back, once the new primary has had enough commands for [`CONFIRMING_WINDOWS`] windows.
     fn detect_return(&mut self, new: &Member, limits: &Limits) -> Option<Event> {
         let enough = self.traffic.before * limits.failover_traffic_ratio;
         let known = self.enough_since.take();
@@ -364,8 +366,9 @@ impl WatchedFailover {
     /// Whether the new primary lacks commands because of the failover. Fewer commands alone prove nothing, because a job may have
     /// ended. So the previous primary must still redirect clients, or the fall must have begun when it failed.
     ///
-    /// If the previous primary is back and nobody uses it, only the fall beyond that of the other shards counts. In all other cases
-    /// the other shards prove nothing, because clients that wait for one node send less to all nodes.
+    /// If the previous primary is back and nobody uses it, only the fall beyond that of the other shards counts. For example, with a
+    /// `failover_traffic_ratio` of 0.5, if the other shards have 60 % of their earlier commands, this shard must have less than 30 %. In
+    /// all other cases the other shards prove nothing, because clients that wait for one node send less to all nodes.
     fn is_missing(&self, age: f64, other_commands: f64, limits: &Limits) -> bool {
         if self.has_returned || self.enough_since.is_some() {
             return false;

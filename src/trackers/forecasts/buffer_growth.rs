@@ -57,7 +57,6 @@ impl BufferGrowth {
     }
 }
 
-/// One kind of buffer on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeBuffer {
     pub node: NodeId,

@@ -11,7 +11,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 pub enum Resource {
     /// Memory that eviction cannot free, against `maxmemory`.
     Memory,
-    /// Resident memory of all nodes of a host on which one has no `maxmemory`, or on which all have reached it.
+    /// Resident memory of all nodes of a host. It is forecast if one of the nodes has no `maxmemory`, or if all have reached their
+    /// `maxmemory`.
     HostMemory,
     /// Connections, against `maxclients`.
     Connections,

@@ -13,7 +13,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Largest factor by which a duration grows with the data: that of a nearly empty node is mostly overhead.
+/// Largest factor by which the measured duration of a sync is scaled up when the data has grown. The duration of a nearly empty node is
+/// mostly overhead.
 const MAX_GROWTH: f64 = 4.0;
 
 /// A full sync in progress.
@@ -25,10 +26,9 @@ struct RunningSync {
     seconds: f64,
 }
 
-/// The full syncs of a cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SyncDurations {
-    /// By replica.
+    /// The running syncs, by replica.
     #[serde(skip)]
     running: BTreeMap<NodeId, RunningSync>,
     /// The seconds and the `used_memory` of the last full sync that succeeded. The replica and the primary both have an entry.
@@ -36,7 +36,6 @@ pub(super) struct SyncDurations {
 }
 
 impl SyncDurations {
-    /// Adds the view of a poll.
     pub(super) fn update(&mut self, view: &ClusterView) {
         self.running.retain(|id, _| view.member(*id).is_some());
         for replica in &view.members {

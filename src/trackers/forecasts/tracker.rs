@@ -21,7 +21,7 @@ use rce_cluster::model::hosts::Hosts;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
+/// The most samples that may be missed in a row, which is one day. After a longer pause the history begins again.
 const MAX_MISSED: u64 = 1440;
 
 /// A shard counts as the only one that grows if each other shard has less than this share of its growth.
@@ -40,7 +40,6 @@ struct ResourceHistory {
     measured: Option<Usage>,
 }
 
-/// The history of all resources of a cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ForecastTracker {
     started_at: Option<MonotonicTime>,

@@ -57,7 +57,7 @@ fn measure_memory(node: Node<'_>) -> Option<Usage> {
     Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
 }
 
-/// Measures the resident memory of a machine, if `node` stands for that machine. The first node without `maxmemory` does.
+/// Measures the resident memory of a machine, if `node` stands for that machine. The first node without `maxmemory` stands for its machine.
 ///
 /// If all nodes have a `maxmemory`, the first node stands for the machine once they are all full. `maxmemory` ends the growth of the
 /// keys, but not that of the resident memory.
@@ -92,7 +92,8 @@ fn measure_connections(node: Node<'_>) -> Option<Usage> {
     ))
 }
 
-/// A thread that waits for its disk can take more work than its busy share suggests, so its CPU time counts.
+/// Measures how much of its main thread a node uses. A thread that waits for its disk can take more work than its busy share suggests, so
+/// the CPU time of such a thread counts.
 fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Option<Usage> {
     let busy = load.busy.filter(|busy| !busy.is_overstated)?;
     let used = match busy.cpu {

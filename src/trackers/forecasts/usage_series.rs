@@ -1,8 +1,13 @@
 //! The usage of one resource over the last ten days, and when it reaches a limit.
 //!
-//! There is one method, at three scales: each recent sample is compared with the one a fixed time before it. Growth counts if nine
-//! of ten comparisons show at least half of their median, it does not slow down, and usage is above its usual peak. A step shows
-//! in too few comparisons, the same hour of two days cancels a daily wave, and a sawtooth stays below its peaks.
+//! There is one method, at three scales: each recent sample is compared with the one a fixed time before it. Growth counts if nine of ten
+//! comparisons show at least half of their median, it does not slow down, and usage is above its usual peak.
+//!
+//! For example, at the finest scale each of the last 20 minutes is compared with the minute 10 minutes before it. If the median difference
+//! is 100 MB, 18 of the 20 differences must be at least 50 MB.
+//!
+//! Three patterns thus give no forecast. A single jump shows in too few comparisons. A daily wave cancels out, because the same hour of two
+//! days is compared. Usage that rises and drops again and again stays below its usual peak.
 
 use std::collections::VecDeque;
 
@@ -11,7 +16,7 @@ use serde::{Deserialize, Serialize};
 /// Seconds between two samples.
 pub const SAMPLE_SECONDS: f64 = 60.0;
 
-/// Seconds up to which a forecast is urgent.
+/// A forecast is urgent only if its limit is reached within this many seconds.
 pub const WITHIN_HOURS: f64 = 6.0 * 3600.0;
 
 /// Share of the comparisons that must show growth for a forecast to begin.
@@ -27,15 +32,15 @@ const HORIZON_TO_GO_ON: f64 = 1.5;
 
 /// A resolution at which usage is kept and compared.
 struct Scale {
-    /// Minutes whose peak is one sample.
+    /// The minutes that one sample covers. The sample is the highest usage in that time.
     minutes: usize,
     /// Number of samples that are kept.
     kept: usize,
-    /// Distance of the samples that are compared.
+    /// How many samples apart two compared samples are. With samples of 10 minutes and a lag of 6, each is compared with the sample an hour
+    /// earlier.
     lag: usize,
-    /// Number of comparisons.
     comparisons: usize,
-    /// Hours of history that a forecast at this scale needs. With less, the growth may be that of every morning.
+    /// Hours of history that a forecast at this scale needs. With less history, the growth may be the usual rise of every morning.
     min_hours: usize,
     /// Share of the limit below which this scale makes no forecast. Fast growth is often an import that ends.
     min_share: f32,
@@ -65,9 +70,7 @@ const SCALES: [Scale; 3] = [
     },
 ];
 
-/// Index of the scale of minutes in [`SCALES`].
 const MINUTES: usize = 0;
-/// Index of the scale of hours in [`SCALES`].
 const HOURS: usize = 2;
 
 /// Growth that reaches a limit.
@@ -96,10 +99,9 @@ impl Scale {
     }
 }
 
-/// The samples of one scale.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Samples {
-    /// Oldest first; NaN where nothing was measured.
+    /// The highest usage in the time of each sample, oldest first; NaN where nothing was measured.
     #[serde(with = "rce_cluster::model::stored::samples")]
     peaks: VecDeque<f32>,
     /// The highest usage since the last entry of `peaks`.
@@ -199,7 +201,7 @@ impl UsageSeries {
     }
 
     /// Computes the seconds until the limit is reached. It assumes that the last [`Scale::lag`] samples repeat, each time higher by
-    /// `growth`.
+    /// `growth`. For example, a daily wave that peaks at 80 % and grows by 10 % a day reaches the limit at its peak in two days.
     fn project(&self, index: usize, growth: f32, limit: f32) -> f64 {
         let scale = &SCALES[index];
         let mut seconds = f64::INFINITY;
@@ -212,8 +214,8 @@ impl UsageSeries {
         seconds - (self.minutes % scale.minutes) as f64 * SAMPLE_SECONDS
     }
 
-    /// Finds the growth between two compared samples, if it is certain enough. A forecast that `goes_on` needs less certainty, so
-    /// that it does not come and go.
+    /// Finds the growth between two compared samples, if it is certain enough. A forecast that `goes_on` needs fewer comparisons that show
+    /// growth (6 of 10 instead of 9 of 10), so that it does not come and go.
     fn fit(&self, index: usize, limit: f32, goes_on: bool) -> Option<f32> {
         let scale = &SCALES[index];
         let peak = self.scales[index].peaks.iter().rev().take(scale.lag).copied().fold(0.0, f32::max);
@@ -256,8 +258,8 @@ impl UsageSeries {
         (differences.len() * 4 >= scale.comparisons * 3).then_some(differences)
     }
 
-    /// Finds the highest usage before the compared samples. With more than three days of history, the highest day is left out unless
-    /// it is the last day. Otherwise one incident would hide the next for a week.
+    /// Finds the highest usage before the compared samples. With more than three days of history, the highest day is left out unless it is
+    /// the last day. For example, daily peaks of 60, 95, 62 and 61 % give 62 %. Otherwise one incident would hide the next for a week.
     fn usual_peak(&self, scale: &Scale) -> f32 {
         let compared_hours = ((scale.lag + scale.comparisons) * scale.minutes).div_ceil(60);
         let earlier = Vec::from_iter(self.scales[HOURS].peaks.iter().rev().skip(compared_hours).copied());
@@ -268,7 +270,6 @@ impl UsageSeries {
     }
 }
 
-/// The median of at least one value.
 fn median(values: &[f32]) -> f32 {
     *values.to_vec().select_nth_unstable_by(values.len() / 2, f32::total_cmp).1
 }

@@ -1,4 +1,5 @@
-//! Whether the counters of a server show that it was blocked. They decide about the waits that further PINGs could not.
+//! Whether the counters of a server show that it was blocked. The counters decide about the long waits whose cause further PINGs have not
+//! shown.
 //!
 //! A blocked server either works for longer than usual, or wakes up for its clients less often than usual: when it sleeps, waits
 //! for a disk or is stopped. A server whose clients are cut off also wakes up less often, but its timer and its cluster bus go on.
@@ -16,9 +17,9 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 /// Fewest intervals between polls that show what is usual for a server.
 const MIN_USUAL: usize = 2;
-/// Most intervals that are kept for that purpose.
+/// Most intervals between polls that are kept to show what is usual for a server.
 const MAX_USUAL: usize = 6;
-/// Wake-ups that must be missing. One or two are a matter of timing.
+/// The fewest wake-ups that must be missing to show a stall. One or two can be missing through timing alone.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
 /// Seconds up to which a delay is short. Missing wake-ups must explain 80 % of the short part of a delay, and half of the rest. For a
 /// delay of 4 s, that is 2.6 s.
@@ -37,11 +38,11 @@ const MIN_BUS_PING_RATE: f64 = 0.5;
 /// Counters of a server, or their growth per second.
 #[derive(Clone, Copy, Debug)]
 struct LoopCounters {
-    /// Seconds in which its main thread worked.
+    /// Seconds in which the server's main thread worked.
     busy: f64,
-    /// Cycles of its event loop; reads from clients where these are not counted.
+    /// Cycles of the server's event loop. For a server that does not count cycles, it is the number of reads from clients.
     wake_ups: f64,
-    /// Pings that it has sent on the cluster bus.
+    /// Pings that the server has sent on the cluster bus.
     bus_pings: f64,
 }
 
@@ -76,7 +77,6 @@ pub(super) struct Delay {
     pub(super) may_include_clients: bool,
 }
 
-/// The activity of one process.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ActivityTracker {
     readings: Readings<ActivityReading>,
@@ -135,7 +135,8 @@ impl ActivityTracker {
         Some(self.is_stall(growth, span.seconds, delay.seconds))
     }
 
-    /// The number of bus pings within `seconds` which shows that the server ran during a `delay`.
+    /// Computes how many bus pings a server must have sent within `seconds` to prove that it kept running during a `delay`. The result is
+    /// more than a stalled server sends before and just after its stall.
     fn count_pings_of_running_bus(&self, snapshot: &NodeSnapshot, seconds: f64, delay: f64) -> f64 {
         let nodes = snapshot.cluster_info.as_ref().map_or(0, |info| info.known_nodes) as f64;
         let highest_rate = self.usual.iter().map(|usual| usual.bus_pings).fold(0.0, f64::max);

@@ -29,7 +29,6 @@ pub(super) struct BusyReading {
 }
 
 impl BusyReading {
-    /// Reads the counters of a reply; `None` if the node has not replied.
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
         Some(Self {
@@ -127,7 +126,6 @@ impl Counters {
     }
 }
 
-/// The calls of one command between two replies.
 pub(super) struct Calls<'a> {
     pub(super) name: &'a CommandName,
     pub(super) count: f64,
@@ -179,7 +177,8 @@ impl CommandReading {
         all
     }
 
-    /// Whether some command has taken `seconds` in total since the server started, and a tenth of `seconds` per call on average.
+    /// Whether some command has taken `seconds` in total since the server started, and a tenth of `seconds` per call on average. For
+    /// example, for 2 s, a command with 3 s in 10 calls counts, and a command with 3 s in 1000 calls does not.
     pub(super) fn has_slow_command(&self, seconds: f64) -> bool {
         self.counts.iter().any(|(_, counts)| {
             let total = counts.count(CallField::Micros) as f64 / 1e6;

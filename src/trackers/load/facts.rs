@@ -14,7 +14,7 @@ use rce_cluster::parse::slow_log::SlowLog;
 /// Seconds for which the main thread of a server has worked since the server started.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ThreadTime {
-    /// Time on a processor. Valkey's main thread also spends it while it waits for I/O threads.
+    /// Time on a processor. Valkey's main thread also spends processor time while it waits for I/O threads.
     pub(crate) cpu: Option<f64>,
     /// All time in which the thread did not wait for clients. It includes waiting for the disk or for a processor.
     pub(crate) elapsed: Option<f64>,
@@ -48,9 +48,9 @@ impl ThreadTime {
 pub struct Busy {
     /// The share of the time in which the thread could not have served another client, from 0 to 1.
     pub share: f64,
-    /// The share in which it ran on a processor; `None` if that is not reported.
+    /// The share of the time in which the thread ran on a processor; `None` if that is not reported.
     pub cpu: Option<f64>,
-    /// Whether `share` includes time in which it only waited for I/O threads.
+    /// Whether `share` includes time in which the thread only waited for I/O threads.
     pub is_overstated: bool,
 }
 
@@ -64,7 +64,6 @@ impl Busy {
     }
 }
 
-/// The time of one command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CommandTime {
     pub name: CommandName,
@@ -182,13 +181,13 @@ impl TimeUse {
 pub struct SlowReplies {
     /// The share of slow replies among all replies since the first slow one.
     pub share: f64,
-    /// The median time of the slow replies.
+    /// The median seconds of the slow replies.
     pub seconds: f64,
-    /// The time of the node's fast replies; that of its peers if it has had none.
+    /// The seconds of the node's fast replies. If the node has had no fast reply, the value comes from its peers.
     pub usual_seconds: f64,
     /// When the first slow reply came.
     pub since: MonotonicTime,
-    /// The fall of the node's successful requests that began with them.
+    /// The fall of the node's successful requests that began with the slow replies.
     pub fall: Option<RequestFall>,
     /// Whether most of the slow replies came in polls in which most nodes were late.
     pub are_most_nodes_late: bool,
@@ -206,7 +205,7 @@ pub struct PacketLoss {
 pub struct LinkDelay {
     pub at: MonotonicTime,
     pub seconds: f64,
-    /// Bytes per second that the node has sent and received in that time.
+    /// Bytes per second that the node has sent and received between the two replies.
     pub bytes: f64,
     /// Bytes per second that the node has sent and received in the times without a delay; `None` if there was no such time.
     pub calm_bytes: Option<f64>,
@@ -251,15 +250,15 @@ pub struct NodeLoad {
     pub usual_response: Option<f64>,
     /// The stalls that this poll has added.
     pub(crate) new_stalls: Vec<Stall>,
-    /// The commands that have entered its slow log since the exporter started; `None` if they cannot be counted.
+    /// The commands that have entered the node's slow log since the exporter started; `None` if they cannot be counted.
     pub slow_commands: Option<u64>,
     /// The node's recent stalls, oldest first, the short ones included.
     pub stalls: Arc<[Stall]>,
-    /// The number and the seconds of its stalls since the exporter started; `None` if it does not report its commands.
+    /// The number and the seconds of the node's stalls since the exporter started; `None` if the node does not report its commands.
     pub stall_totals: Option<(u64, f64)>,
-    /// Whether its slow log is to be read now, to explain a stall or its load.
+    /// Whether the node's slow log is to be read now, to explain a stall or its load.
     pub needs_slow_log: bool,
-    /// Whether its slow log may have entries that were not read yet.
+    /// Whether the node's slow log may have entries that were not read yet.
     pub is_slow_log_outdated: bool,
     /// The slow log of the node; `None` if it was not read.
     pub slow_log: Option<SlowLog>,

@@ -11,7 +11,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::{SHORTEST_STALL, Scope};
 
 /// Share of the time for which single connections may wait without counting as a delay. A packet loss of 5 % takes about half of this
-/// share.
+/// share. For example, of 3 s of such waits within 10 s, 1 s counts.
 const TOLERATED_LOSS_TIME: f64 = 0.2;
 /// Weight of the newest interval in the mean of the intervals without a delay.
 const CALM_WEIGHT: f64 = 0.2;
@@ -19,9 +19,9 @@ const CALM_WEIGHT: f64 = 0.2;
 /// Counters of a server, or their growth per second.
 #[derive(Clone, Copy, Debug, Default)]
 struct LinkCounters {
-    /// Bytes that it has sent and received.
+    /// Bytes that the server has sent and received.
     bytes: f64,
-    /// Seconds in which its main thread worked.
+    /// Seconds in which the server's main thread worked.
     busy: f64,
 }
 
@@ -34,7 +34,6 @@ struct WaitedSeconds {
     other: f64,
 }
 
-/// The delays on the link of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LinkDelays {
     pub(super) recent: Arc<[LinkDelay]>,

@@ -1,7 +1,8 @@
 //! Whether the network between the exporter and a node loses many packets.
 //!
-//! A loss of 5 % in both directions holds up a tenth of the requests, and a loss of 20 % in one direction a fifth. The limit lies
-//! between the two. The losses above it add up, so a higher loss shows sooner: a fifth after 260 requests, and half after 42.
+//! A loss of 5 % in both directions holds up a tenth of the requests, and a loss of 20 % in one direction a fifth. The tolerated share, a
+//! seventh of the requests, lies between the two. Losses above that share add up, and 15 of them make a heavy loss. So a higher loss shows
+//! sooner: a fifth of the requests after about 260 requests, and half of them after 42.
 
 use super::facts::PacketLoss;
 use crate::counters::count_growth;

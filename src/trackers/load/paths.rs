@@ -12,10 +12,10 @@ use crate::requests::FallWatch;
 /// The stored facts about the path to one node.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct NodePath {
-    /// Seconds by which its usual response time exceeds that of the fastest node; `None` until it has one.
+    /// Seconds by which the node's usual response time exceeds that of the fastest node; `None` until the node has a usual time.
     pub(super) excess_seconds: Option<f64>,
-    /// The node's usual response time, stored while slow replies cost requests. If all nodes are slow, `excess_seconds` cannot show
-    /// that.
+    /// The node's usual response time, stored while slow replies cost requests. If all nodes are slow, `excess_seconds` cannot show the
+    /// slowness.
     pub(super) held_usual_seconds: Option<f64>,
     /// Follows whether the node's requests fell when its replies became late.
     pub(super) late_replies: FallWatch,

@@ -40,13 +40,13 @@ const MAX_QUIET_SECONDS: f64 = 40.0;
 const MAX_QUIET_QUERIES: u64 = 4;
 /// The usual response time is the shortest one in this number of periods. So a longer path becomes usual within an hour.
 const PERIODS: usize = 6;
-/// Length of one such period, in seconds.
+/// Length of one of the `PERIODS`, in seconds.
 const PERIOD_SECONDS: f64 = 600.0;
 /// Busy share from which a node may never reply at once, so that its replies do not show the length of its path.
 const MAX_USUAL_BUSY: f64 = 0.85;
 /// Busy share from which a node explains a late reply although most nodes are late.
 const MIN_BUSY: f64 = 0.5;
-/// Number of the last queries that the network must hold up for the link of a node to be broken.
+/// Number of recent queries that the network must have held up for the link of a node to count as broken. Four in a row are enough, too.
 const MIN_LOST: u32 = 14;
 /// Number of first queries during which the usual time of a node is limited by that of the other nodes. It takes several, because
 /// some nodes may miss the first polls.
@@ -55,7 +55,6 @@ const FIRST_QUERIES: u64 = 12;
 /// A slow or missing reply.
 #[derive(Clone, Copy, Debug)]
 struct SlowReply {
-    /// Number of the query.
     query: u64,
     at: MonotonicTime,
     /// The time of the reply; `None` if the reply was missing.
@@ -63,7 +62,6 @@ struct SlowReply {
     are_most_nodes_late: bool,
 }
 
-/// The response times of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReplyTimes {
     queries: u64,
@@ -78,7 +76,8 @@ pub(super) struct ReplyTimes {
     last_late_query: u64,
     /// The number of the last replies that were all late.
     late_in_a_row: usize,
-    /// Seconds by which the usual time may exceed that of the fastest node; `None` if the node was not known before a restart.
+    /// Seconds by which the node's usual time may exceed that of the fastest node after a restart; `None` if the node was not known before
+    /// the restart.
     inherited_excess: Option<f64>,
 }
 
@@ -291,8 +290,8 @@ impl ReplyTimes {
     }
 }
 
-/// Whether applications suffer from the late replies of a node. If most nodes are late, the requests must have fallen on most of
-/// them: on a single shard, a job may have ended.
+/// Whether applications suffer from the late replies of a node. If most nodes are late, the requests must have fallen on most nodes,
+/// because a fall on a single shard may only mean that a job has ended.
 fn do_late_replies_cost_requests(path: &NodePath, surroundings: &Surroundings<'_>) -> bool {
     if surroundings.are_most_late {
         return surroundings.do_most_lose_requests;

@@ -15,7 +15,6 @@ use rce_cluster::model::time::MonotonicTime;
 /// Poll intervals between two polls above which the time between them was not observed.
 const MAX_PAUSE_INTERVALS: f64 = 1.5;
 
-/// The series of all shards.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SeriesTracker {
     series: ShardSeries,
@@ -55,7 +54,7 @@ impl SeriesTracker {
         self.series.clone()
     }
 
-    /// Gives each new shard a column. Without shard ids, the name of a shard can change with its nodes: then it keeps its column.
+    /// Gives each new shard a column. Without shard ids, the name of a shard can change with its nodes: such a shard keeps its column.
     fn assign_columns(&mut self, view: &ClusterView, last: Option<&ClusterView>, step: u64) {
         let columns = Arc::make_mut(&mut self.series.columns);
         let names: BTreeSet<&Arc<str>> = view.owners().map(|owner| &owner.shard).collect();

@@ -13,16 +13,16 @@ const SLOTS_OF_KIND: usize = 5;
 pub struct HotSlot {
     /// The number of the slot.
     pub slot: u16,
-    /// Number of its keys.
+    /// Number of keys in the slot.
     pub keys: u64,
-    /// Share of the time of one CPU core that its commands take; `None` if the server does not measure it.
+    /// Share of the time of one CPU core that the slot's commands take; `None` if the server does not measure CPU time.
     pub cpu_ratio: Option<f64>,
-    /// Bytes received and sent for its commands, per second; `None` if the server does not measure it.
+    /// Bytes received and sent for the slot's commands, per second; `None` if the server does not measure traffic.
     pub network_bytes_per_second: Option<f64>,
 }
 
-/// Finds the slots with the most CPU time and network traffic between two readings of CLUSTER SLOT-STATS, which are this many
-/// seconds apart. Empty if the server measures neither.
+/// Finds the slots with the most CPU time and network traffic between two readings of CLUSTER SLOT-STATS, which are `seconds` apart. Empty
+/// if the server measures neither.
 pub fn find_hot_slots(first: &[SlotStat], last: &[SlotStat], seconds: f64) -> Vec<HotSlot> {
     let rate = |now: Option<u64>, before: Option<u64>| Some(measure_growth(now?, before?)? as f64 / seconds);
     let mut slots = Vec::new();

@@ -40,7 +40,7 @@ enum Accuracy {
     Exact,
     /// Entries may have left the log before they were counted. The count continues with the next entry.
     Interrupted,
-    /// The ids are no sequence.
+    /// The ids of the entries are not consecutive numbers, so they show no count.
     Uncountable,
 }
 
@@ -61,7 +61,6 @@ impl DuePoll {
     }
 }
 
-/// The slow log of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlowLogTracker {
     position: LogPosition,
@@ -75,7 +74,7 @@ pub(super) struct SlowLogTracker {
 }
 
 impl SlowLogTracker {
-    /// A new process numbers its entries from 0.
+    /// Starts again after a restart of the node, because a new process numbers its entries from 0. The total so far stays.
     pub(super) fn follow_restart(&mut self) {
         if self.last_due.is_some() {
             *self = Self { position: LogPosition::NextId(0), total: self.total, ..Self::default() };
@@ -204,7 +203,8 @@ fn choose_interval(snapshot: &NodeSnapshot, length: u64, clock: WallClock, load:
     if is_old { FULL_INTERVAL } else { ACTIVE_INTERVAL }
 }
 
-/// Whether the counts by command show that nobody has reset the log. Before Redis 7, they have no subcommands.
+/// Whether the counts by command show that nobody has reset the log. Before Redis 7, those counts do not list subcommands such as `SLOWLOG
+/// RESET`.
 fn has_never_dropped_entries(snapshot: &NodeSnapshot) -> bool {
     let has_run = |name| snapshot.command_counts.as_ref().is_some_and(|counts| counts.find(name).is_some());
     has_run("cluster|info")

@@ -18,7 +18,7 @@ const MIN_CPU_SHARE: f64 = 0.4;
 
 /// Share of a wait that unusual work must fill to count as its cause.
 const MIN_WORK_SHARE: f64 = 0.75;
-/// The share that is enough for a wait of [`INEXACT_WAIT`] or more.
+/// Replaces `MIN_WORK_SHARE` for a wait of [`INEXACT_WAIT`] or more.
 const MIN_INEXACT_WORK_SHARE: f64 = 0.5;
 
 /// Weight of a script as a cause. Its time contains that of its commands, and a command is the more exact cause.
@@ -26,7 +26,6 @@ const SCRIPT_WEIGHT: f64 = 0.5;
 /// Weight of a fork as a cause. The time of BGSAVE and PSYNC contains their fork, and the fork is the more exact cause.
 const FORK_WEIGHT: f64 = 2.0;
 
-/// A stall within a [`Period`].
 #[derive(Clone)]
 pub(super) struct FoundStall {
     pub(super) cause: StallCause,
@@ -144,8 +143,9 @@ impl Period<'_> {
         stalls
     }
 
-    /// Computes the seconds of the stall that a wait has met. A stall begins before the PING that meets it. So the time that the
-    /// server has `measured` is more exact than the wait, as far as it fits between the replies.
+    /// Computes the seconds of the stall that a wait has met. A stall begins before the PING that meets it. So the time that the server has
+    /// `measured` is more exact than the wait, as far as it fits between the replies. For example, a wait of 0.6 s with 0.9 s of measured
+    /// work is a stall of 0.9 s, if the node's replies around it were at least 0.9 s apart.
     fn measure_stall(&self, wait: &Wait, work: &BlockingWork, measured: f64) -> f64 {
         let waited = wait.seconds();
         // Without an earlier measurement, the time can be that of many fast calls.

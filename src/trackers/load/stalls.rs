@@ -83,7 +83,8 @@ impl RecentStalls {
         self.logged.retain(|stall| age(stall) < EVENT_INTERVAL);
     }
 
-    /// Adds a stall if it is long. It replaces the earlier stalls of its node with the same cause, unless those were twice as long.
+    /// Adds a stall if it has lasted for `node_response_seconds`. The stall replaces the earlier stalls of its node with the same cause,
+    /// unless those were at least twice as long. For example, a stall of 3 s replaces one of 5 s, and is kept next to one of 6 s.
     pub(super) fn add(&mut self, stall: Stall, limits: &Limits) {
         if stall.seconds < limits.node_response_seconds {
             return;

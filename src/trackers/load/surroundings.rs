@@ -1,4 +1,4 @@
-//! What the replies of one node are compared with in a poll: those of the other nodes, and the requests of applications.
+//! What the replies of one node are compared with in a poll: the replies of the other nodes, and the requests of applications.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ pub(super) struct Surroundings<'a> {
 }
 
 impl<'a> Surroundings<'a> {
-    /// `replies` are those of the members.
+    /// Collects what each node of a poll is compared with. `replies` has the earlier replies of each member.
     pub(super) fn new(
         view: &'a ClusterView,
         replies: impl Iterator<Item = EarlierReplies>,

@@ -32,7 +32,6 @@ impl SyncDetector {
     }
 }
 
-/// The last full sync of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncTimes {
     polled_at: MonotonicTime,

@@ -44,7 +44,6 @@ const USUAL_INTERVAL: f64 = 300.0;
 /// Time between two readings of the slow log of a node that stays saturated or slow.
 const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
 
-/// One process of a node.
 #[derive(Clone, Debug, Default)]
 struct ProcessLoad {
     readings: Readings<BusyReading>,
@@ -156,7 +155,6 @@ impl LoadTracker {
         loads
     }
 
-    /// Stores the slow log of a node, for the next polls.
     pub(crate) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
         if log != Err(SlowLogFailure::Failed) {
             self.is_slow_log_refused = log.is_err();
@@ -171,7 +169,7 @@ impl LoadTracker {
 }
 
 impl ProcessLoad {
-    /// Forgets the load after a restart of the node. It also does so while the node loads its data, which keeps a thread busy by
+    /// Forgets the load after a restart of the node. The load is also forgotten while the node loads its data, which keeps a thread busy by
     /// design.
     fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
         let is_restarted = snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted;

@@ -18,8 +18,8 @@ struct MissedQueries {
     last: MonotonicTime,
     /// Whether no node replied in one of these polls.
     was_blind: bool,
-    /// The number of queries that got no connection, minus the number of those that got one. The host of a blocked server still
-    /// accepts connections.
+    /// The number of queries that got no connection, minus the number of those that got one. The host of a blocked server still accepts
+    /// connections. So a value of 0 or more suggests that the network is the cause.
     unconnected_lead: i64,
 }
 

@@ -12,13 +12,12 @@ use rce_cluster::model::time::MonotonicTime;
 /// comes and goes on Valkey 8.1.
 const MIN_ABSENCE: f64 = 30.0;
 
-/// Longest absence, in seconds. A later return is somebody's decision.
+/// Longest absence, in seconds. A node that returns later is taken to have been added on purpose.
 const MAX_ABSENCE: f64 = 600.0;
 
 /// How long a return is kept, in seconds: longer than the hold of the check.
 const MAX_AGE: f64 = 7200.0;
 
-/// The nodes that have left the reference table lately.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ForgottenNodes {
     pub(crate) forgotten_at: BTreeMap<NodeId, MonotonicTime>,

@@ -39,11 +39,10 @@ pub struct DefragmentationWork {
     pub hits: u64,
     /// The objects that were left in place.
     pub misses: u64,
-    /// Bytes by which the gaps have shrunk; negative if they have grown.
+    /// Bytes by which the gaps in the memory have shrunk; negative if they have grown.
     pub closed: f64,
 }
 
-/// What one reply to INFO shows about active defragmentation.
 #[derive(Clone, Copy, Debug)]
 struct DefragReading {
     gaps: u64,
@@ -53,7 +52,6 @@ struct DefragReading {
     has_child: bool,
 }
 
-/// The readings of the nodes that use active defragmentation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DefragmentationTracker {
     nodes: BTreeMap<NodeId, Readings<DefragReading>>,

@@ -92,7 +92,6 @@ fn is_almost_full(node: Node<'_>, limits: &Limits) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FullestSlot {
     pub slot: u16,
-    /// Number of its keys.
     pub keys: u64,
     /// Number of all keys of the node at that time.
     pub node_keys: u64,

@@ -24,7 +24,6 @@ use series::Series;
 
 pub use series::HitRate;
 
-/// The reads of all shards.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct HitRateTracker {
     shards: BTreeMap<Arc<str>, Series>,

@@ -20,16 +20,14 @@ const MAX_USED_SHARE: f64 = 0.5;
 
 /// Factor by which the number of keys with a TTL may rise. After a larger rise, the application is taken to write other keys.
 const MAX_RISE: f64 = 1.25;
-/// Factor to which that number may fall, apart from evictions.
+/// Share to which the number of keys with a TTL may fall before a remembered reply is dropped. Evicted keys do not count as a fall.
 const MAX_FALL: f64 = 0.5;
 
-/// One reply of a node.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct SizeReading {
     /// Bytes that count towards `maxmemory`.
     used: u64,
     keys_with_ttl: u64,
-    /// INFO `evicted_keys`.
     evicted: u64,
 }
 

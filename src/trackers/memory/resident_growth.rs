@@ -16,8 +16,8 @@ const STEP_SHARE: f64 = 0.005;
 /// Seconds for which a step is kept.
 const MAX_STEP_AGE: f64 = 3600.0;
 
-/// Seconds without a step after which the memory counts as standing still. Growth that has gone on for longer than this may pause for
-/// as long as it has lasted.
+/// Seconds without a step after which the memory counts as standing still. Growth that has gone on for longer than this may pause for as
+/// long as it has lasted. For example, after 10 minutes of growth, a pause of up to 10 minutes does not end it.
 const MIN_PAUSE: f64 = 120.0;
 
 /// Factor by which the used memory grows on a node that is still filling. The overhead of its allocator then grows with it.
@@ -45,7 +45,6 @@ impl MemoryReading {
     }
 }
 
-/// The steps of one process.
 #[derive(Clone, Debug)]
 struct GrowthSteps {
     process: Process,
@@ -55,7 +54,6 @@ struct GrowthSteps {
     steps: VecDeque<(MonotonicTime, MemoryReading)>,
 }
 
-/// The growth on the nodes that have a `maxmemory`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ResidentGrowthTracker {
     nodes: BTreeMap<NodeId, GrowthSteps>,
@@ -114,8 +112,8 @@ impl GrowthSteps {
         }
     }
 
-    /// Measures the growth up to this reading. Returns `None` if the memory stands still, or has made only a single step, which is a
-    /// jump.
+    /// Measures the growth up to this reading. Returns `None` if the memory stands still, or has made only a single step, which is a jump
+    /// and no lasting growth.
     fn measure(&self, reading: MemoryReading, now: MonotonicTime) -> Option<ResidentGrowth> {
         let (since, before) = *self.steps.front()?;
         let (last_at, _) = *self.steps.back()?;

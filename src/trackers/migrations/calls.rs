@@ -1,7 +1,7 @@
 //! What the counters of one node show about `MIGRATE`: how its own calls have ended, and what it did with those of other nodes.
 //!
-//! For each `MIGRATE`, the source sends `AUTH` if it was given a password, `SELECT` on a new connection, and `RESTORE-ASKING` for
-//! each key. It counts a lost connection as `IOERR`, and every error of the target as `ERR`. So only the target knows its reason.
+//! For each `MIGRATE`, the source sends `AUTH` if it was given a password, `SELECT` on a new connection, and `RESTORE-ASKING` for each key.
+//! It counts a lost connection as `IOERR`, and every error of the target as `ERR`. So only the counters of the target show the reason.
 
 use std::sync::Arc;
 
@@ -58,14 +58,12 @@ struct MigrateCounts {
     errors: ErrorCounts,
 }
 
-/// The counts of two readings.
 struct Growth<'a> {
     span: Span,
     now: &'a MigrateCounts,
     before: &'a MigrateCounts,
 }
 
-/// The counters of one command in two readings.
 struct CallGrowth {
     span: Span,
     now: CallCounts,

@@ -19,7 +19,6 @@ type Ends = (NodeId, NodeId);
 /// Seconds after a failure in which a busy target may still run the commands that it has received.
 const SETTLING_SECONDS: f64 = 30.0;
 
-/// The last failed `MIGRATE` from one node to another.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FailedMigrate {
     pub error: MigrateError,

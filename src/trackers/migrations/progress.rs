@@ -14,8 +14,8 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::migration::{MigrationMechanism, MigrationStatus, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Identifies a migration by mechanism, first slot and source, because one by `CLUSTER SETSLOT` has no name. If the slots are
-/// not known: by the target, or else by the source.
+/// Identifies a migration by mechanism, first slot and source, because a migration by `CLUSTER SETSLOT` has no name. If the slots are not
+/// known, the target identifies the migration, or else the source.
 type MigrationKey = (MigrationMechanism, Option<u16>, Option<NodeId>);
 
 /// Longest time between two polls, in seconds, after which equal numbers of keys count as no progress. After a longer pause
@@ -71,7 +71,6 @@ impl MigrationProgress {
         }
     }
 
-    /// Adds a poll that shows the migration as open.
     fn update(&mut self, view: &ClusterView, migration: &OpenMigration) {
         self.follow_keys(view, migration);
 
@@ -88,8 +87,9 @@ impl MigrationProgress {
         self.received = migration.received_bytes.or(self.received);
     }
 
-    /// Adds the three signs that keys have moved (see [`MoveSigns`]). Progress needs all of them, so the last progress is as old as
-    /// the oldest sign. A sign that cannot be read is not needed.
+    /// Adds the three signs that keys have moved (see [`MoveSigns`]). Progress needs all of them, so the last progress is as old as the
+    /// oldest sign. A sign that cannot be read is not needed. For example, if the slot had fewer keys 5 s ago and the source sent keys 5 s
+    /// ago, but the target last stored a key 60 s ago, the last progress is 60 s old.
     fn follow_keys(&mut self, view: &ClusterView, open: &OpenMigration) {
         let now = view.polled_at;
         let has_fewer = has_decreased(self.keys, open.keys_remaining);

@@ -26,7 +26,6 @@ const MAX_DONE_RATIO: f64 = 0.99;
 /// Number of reshards that are kept.
 const MAX_RESHARDS: usize = 128;
 
-/// An amount of data that has moved, or that moves per second.
 #[derive(Clone, Copy, Debug, Default)]
 struct MovedData {
     keys: f64,
@@ -48,7 +47,6 @@ struct TransferSample {
     bytes: f64,
 }
 
-/// The slots that move between two nodes.
 #[derive(Clone, Debug)]
 struct RunningTransfer {
     /// Whether an atomic migration was seen. The bytes that the target has received then show all that moves.
@@ -63,7 +61,6 @@ struct RunningTransfer {
     earlier_bytes: Option<f64>,
 }
 
-/// The transfers of one cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlotTransferTracker {
     running: BTreeMap<(NodeId, NodeId), RunningTransfer>,
@@ -149,8 +146,7 @@ impl SlotTransferTracker {
     }
 }
 
-/// Slots that changed their owner between two views, by old and new owner. Those that a replica took over from its primary
-/// have not moved.
+/// Slots that changed their owner between two views, by old and new owner. Slots that a replica took over from its primary have not moved.
 fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(NodeId, NodeId), SlotSet> {
     let mut moved = BTreeMap::new();
     for target in view.primaries() {
@@ -172,7 +168,6 @@ fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(Nod
     moved
 }
 
-/// What happened between two nodes since the previous poll.
 struct TransferStep<'a> {
     view: &'a ClusterView,
     previous: Option<&'a ClusterView>,
@@ -238,8 +233,8 @@ impl TransferStep<'_> {
         Some(if has_moved { fewer.sum() } else { 0.0 })
     }
 
-    /// Bytes that the target has received by atomic migrations since its previous reply. It counts them together, so several
-    /// sources get equal parts.
+    /// Bytes that the target has received by atomic migrations since its previous reply. The target has one counter for all its imports, so
+    /// several sources get equal parts.
     fn received_bytes(&self) -> Option<f64> {
         let target = self.view.replying_node(self.target)?;
         let (bytes, _) =
@@ -247,7 +242,7 @@ impl TransferStep<'_> {
         Some(bytes as f64 / self.sources_of_target.max(1) as f64)
     }
 
-    /// Size of the data in the slots of open atomic migrations. It stays at the source until the end.
+    /// Size of the data in the slots of open atomic migrations. The data stays at the source until the end.
     fn atomic_bytes(&self) -> Option<f64> {
         let source = self.view.member(self.source)?;
         let mean = source.keys()? as f64 / f64::from(source.slots.len().max(1));
@@ -323,7 +318,6 @@ impl RunningTransfer {
         }
     }
 
-    /// Keys and bytes per second.
     fn rates(&self) -> Option<MovedData> {
         let first = self.samples.front()?;
         let last = self.samples.back()?;
@@ -338,7 +332,7 @@ impl RunningTransfer {
     /// Estimates how far the atomic migrations are. The `rate` is in bytes per second.
     fn atomic_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> Completion {
         if self.earlier_bytes.is_none() {
-            // The exporter was started later: assumes that the migration had the present speed before.
+            // The migration began before the exporter started, so it is assumed to have had its present speed all along.
             let started_at = step.open.iter().filter_map(|migration| migration.started_at).min();
             let first = self.samples.front().map(|sample| sample.at);
             let earlier = started_at.zip(first).map(|(started, first)| first.seconds_since(started).max(0.0));

@@ -1,4 +1,5 @@
-//! What a primary held before its memory grew, however slowly. It is compared with an earlier size, and not with an earlier time.
+//! What a primary held before its memory grew, however slowly. The memory is compared with its lowest earlier size, however long ago that
+//! was, so slow growth shows, too.
 
 use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::replying_node::Node;

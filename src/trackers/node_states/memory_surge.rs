@@ -19,7 +19,6 @@ const NEW_SHARE: f64 = 0.25;
 struct LowestMemory {
     previous: u64,
     present: u64,
-    /// When the present period began.
     since: MonotonicTime,
 }
 

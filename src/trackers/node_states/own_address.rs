@@ -11,7 +11,7 @@ use rce_cluster::model::cluster_view::Member;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OwnAddress {
     address: Address,
-    /// The process that replied there.
+    /// The process that replied at the address.
     process: Process,
 }
 

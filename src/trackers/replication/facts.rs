@@ -5,7 +5,7 @@
 pub struct LagDetails {
     /// Bytes that the replica has not received; `None` if it does not reply, or does not report `slave_read_repl_offset`.
     pub unreceived: Option<u64>,
-    /// Bytes that the replica has received and not applied. Their sum with `unreceived` is the lag.
+    /// Bytes that the replica has received and not applied. The lag is the sum of these bytes and `unreceived`.
     pub unapplied: Option<u64>,
     /// Seconds for which a write has certainly been missing while the link was up. In contrast, the age of a lag is an estimate,
     /// which can be too high by the time between two polls.
@@ -15,7 +15,7 @@ pub struct LagDetails {
     pub max_next_write: u64,
     /// Whether the replica has applied nothing since the previous poll, although a write was missing then.
     pub has_stopped_applying: bool,
-    /// Whether it has received nothing since the previous poll.
+    /// Whether the replica has received nothing since the previous poll.
     pub has_stopped_receiving: bool,
     /// Whether the replica has not caught up since its link was down.
     pub is_after_link_loss: bool,
@@ -41,7 +41,7 @@ impl LagDetails {
 pub enum Pace {
     /// The work goes on. `seconds_left` assumes the present rate, and is `None` until there is a rate.
     Advancing { seconds_left: Option<f64> },
-    /// The counter of the work has stood still for so long.
+    /// The counter of the work has stood still for `seconds`.
     Stalled { seconds: f64 },
     /// No counter shows progress.
     Unmeasured,
@@ -50,9 +50,9 @@ pub enum Pace {
 /// Bytes per second of the replication stream, over the last 20 seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct StreamRates {
-    /// What the primary has added.
+    /// The rate at which the primary has added to the stream.
     pub written: f64,
-    /// What the replica has read; the same as `applied` if that is not known.
+    /// The rate at which the replica has read the stream; equal to `applied` if the replica does not report what it has read.
     pub received: f64,
     pub(crate) applied: f64,
 }

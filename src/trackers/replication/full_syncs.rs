@@ -22,7 +22,6 @@ use rce_cluster::model::time::MonotonicTime;
 /// How long a full sync is kept, in seconds. Within this time, the restarts of a replica can explain only one full sync.
 const MAX_SYNC_AGE: f64 = 3600.0;
 
-/// Full syncs of the last hour, and the state of each replica.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
@@ -273,17 +272,16 @@ fn has_handover_since(
 /// Full syncs of a primary between two polls, and output buffers that exceeded their limit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FullSyncs {
-    /// Time of the poll that showed them.
+    /// Time of the poll that showed the full syncs.
     pub seen_at: MonotonicTime,
-    /// Time of the poll with the previous reply of the primary: they happened after it.
+    /// Time of the poll with the previous reply of the primary. The full syncs happened after that poll.
     pub after: MonotonicTime,
     /// Shard of the primary.
     pub shard: Arc<str>,
     /// Number of full syncs: growth of INFO `sync_full`, without those of backup tools.
     pub count: u64,
-    /// How many of them were to be expected, because a replica had just joined, restarted or changed its primary: a
-    /// rolling restart is not a loop. Each replica explains at most one per hour. Those that follow a request for a
-    /// handover are expected, too.
+    /// How many of the full syncs were to be expected, because a replica had just joined, restarted or changed its primary: a rolling
+    /// restart is not a loop. Each replica explains at most one per hour. Those that follow a request for a handover are expected, too.
     pub expected: u64,
     /// Number of connections closed because of their output buffer: growth of INFO
     /// `client_output_buffer_limit_disconnections`. Clients of any kind count; a replica among them returns with a full

@@ -20,14 +20,12 @@ use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 /// The highest offset that a replica shows before its first sync: -1, 0 or 1, depending on the version.
 const MAX_UNSYNCED_OFFSET: u64 = 1;
 
-/// The lag of a replica, and the offset from which it was computed.
 #[derive(Clone, Copy)]
 struct MeasuredLag {
     lag: ReplicationLag,
     applied: OffsetSample,
 }
 
-/// Offsets and clock offsets of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReplicationTracker {
     offsets: BTreeMap<NodeId, OffsetSeries>,
@@ -85,7 +83,7 @@ impl ReplicationTracker {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.rate()).collect()
     }
 
-    /// The write rate of each member, by its index. It keeps its value while the measured rate changes little.
+    /// The write rate of each member, by its index. A rate keeps its value while the measured rate changes little.
     pub(crate) fn settled_write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.settled_rate).collect()
     }
@@ -213,12 +211,12 @@ pub struct ReplicationLag {
     pub seconds: f64,
     /// Whether the data is older than `seconds`, because the polls that are kept do not reach back far enough.
     pub is_older: bool,
-    /// How it was calculated.
+    /// How the lag was calculated.
     pub source: LagSource,
 }
 
 impl ReplicationLag {
-    /// The age; `None` if the polls show only a lower limit.
+    /// The age of the replica's data in seconds; `None` if the polls show only a lower limit.
     #[doc(hidden)]
     pub fn known_seconds(&self) -> Option<f64> {
         (!self.is_older).then_some(self.seconds)

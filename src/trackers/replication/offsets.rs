@@ -24,7 +24,8 @@ pub(super) struct OffsetSeries {
     samples: VecDeque<OffsetSample>,
     /// The lowest offset of a replica whose age was known in the last poll.
     pub(super) replica_offset: Option<u64>,
-    /// A rate that was measured lately and is close to the present one. A limit that is compared with it does not flap.
+    /// A rate that was measured lately and is close to the present one. This rate changes rarely, so a comparison with a limit does not
+    /// flap.
     pub(super) settled_rate: Option<f64>,
 }
 

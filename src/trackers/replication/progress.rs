@@ -30,7 +30,6 @@ pub(super) struct ReplicaPosition {
 }
 
 impl ReplicaPosition {
-    /// Creates the position of one poll. `reply` is `None` if the replica does not reply.
     pub(super) fn new(
         applied: OffsetSample,
         lag: u64,

@@ -16,7 +16,7 @@ const RATE_SECONDS: f64 = 60.0;
 /// Seconds for which a counter of bytes may stand still.
 const MAX_BYTE_PAUSE: f64 = 10.0;
 
-/// A child process reports its progress only once in so many keys.
+/// A child process reports its progress only once per this many keys.
 const KEYS_PER_REPORT: f64 = 1024.0;
 
 /// Bytes of memory that a child process writes per second on a very slow host.
@@ -37,7 +37,6 @@ pub enum SyncPhase {
     Load,
 }
 
-/// How the full sync of a replica is going.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SyncProgress {
     pub phase: SyncPhase,
@@ -65,7 +64,6 @@ struct RunningPhase {
     has_advanced: bool,
 }
 
-/// The full sync of one replica.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SyncHistory {
     running: Option<RunningPhase>,

@@ -9,7 +9,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::{NodeSnapshot, PrimaryLink};
 use rce_cluster::model::time::MonotonicTime;
 
-/// The partial resyncs that make a loop, beyond one for each replica. A primary counts those of all its replicas together.
+/// The partial resyncs that make a loop, beyond one for each replica. A primary counts those of all its replicas together. For example, a
+/// primary with 2 replicas must have accepted 4 partial resyncs in a row.
 const MIN_REPEATED_RESYNCS: u64 = 2;
 
 /// Seconds without a partial resync after which a loop has ended.
@@ -39,7 +40,7 @@ pub(crate) struct LinkHistory {
     readings: Readings<PrimaryReading>,
     /// The highest offset that the replica has received. A break discards an incomplete write, so the offset can fall.
     received: u64,
-    /// Whether a poll has shown the link as down since that offset last grew.
+    /// Whether a poll has shown the link as down since `received` last grew.
     was_down: bool,
     resyncs: Option<PartialResyncs>,
 }

@@ -45,7 +45,7 @@ impl Errors {
         codes.iter().filter_map(|code| self.0.get(code)).sum()
     }
 
-    /// Removes up to so many errors, from these codes in their order. Returns how many there were.
+    /// Removes up to `most` errors, from the `codes` in their order. Returns how many errors it has removed.
     fn take(&mut self, most: f64, codes: &[&'static str]) -> f64 {
         let mut taken = 0.0;
         for code in codes {
@@ -129,11 +129,9 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
     }
 }
 
-/// The counts of one node within some time.
 struct Attribution<'a> {
     growth: &'a Growth<'a>,
     commands: &'a [Calls<'a>],
-    /// The calls of the commands that run a script or function.
     scripts: Vec<&'a Calls<'a>>,
     /// The calls of the commands that had errors. These commands are usually few.
     failing: Vec<&'a Calls<'a>>,
@@ -216,8 +214,9 @@ impl Attribution<'_> {
         }
     }
 
-    /// Counts the successful calls of a command that clients have sent, and not another node. Calls from another node do not fail, so
-    /// all successes count if the command has failed calls. During an import, clients are taken to write no more than before.
+    /// Counts the successful calls of a command that clients have sent, and not another node. On a replica, the calls of a replicated
+    /// command are taken to come from its primary. Such calls do not fail, so all successes count if the command has failed calls. While a
+    /// primary imports slots, clients are taken to write no more than before.
     fn count_successes(&self, calls: &Calls<'_>, failed: f64) -> f64 {
         let all = (calls.executed - calls.failed).max(0.0);
         if !calls.name.is_replicated() || calls.failed > 0.0 {
@@ -287,8 +286,9 @@ impl Attribution<'_> {
         failed + (rejected - self.redirects).max(0.0)
     }
 
-    /// Whether the errors of a command may have come from scripts. They cannot if the command has lost most of its successful calls,
-    /// and has more errors than there were scripts.
+    /// Whether the errors of a command may have come from scripts. The errors cannot be from scripts if the command has lost most of its
+    /// successful calls, and has more errors than there were scripts. For example, 500 errors of a `SET` that has stopped succeeding cannot
+    /// come from 100 scripts.
     fn may_be_in_scripts(&self, calls: &Calls<'_>) -> bool {
         let errors = calls.failed + calls.rejected;
         if self.scripts.is_empty() || errors == 0.0 || !calls.name.is_callable_in_scripts() {
@@ -313,8 +313,9 @@ impl Attribution<'_> {
         handled + if is_once_per_script { errors.take(most - handled, &[NOPERM]) } else { 0.0 }
     }
 
-    /// Counts the errors of a command that are certainly failed requests. It assumes that the command got as many of the `explained`
-    /// errors as possible.
+    /// Counts the errors of a command that are certainly failed requests. The command is assumed to have got as many of the `explained`
+    /// errors as possible. For example, if `EVALSHA` has 50 errors, and 30 `NOSCRIPT` errors were followed by a load, at most 20 failures
+    /// are certain.
     fn count_certain_failures(&self, calls: &Calls<'_>, explained: &Explained) -> f64 {
         let errors = calls.failed + (calls.rejected - self.redirects).max(0.0);
         if errors <= 0.0 {

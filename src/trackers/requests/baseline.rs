@@ -1,5 +1,6 @@
-//! What is usual for a node, learned while it serves its requests. Nothing is learned while it does not, so a fault never becomes
-//! normal by lasting. The usual load decides whether requests have fallen. What a fault costs rests on the rate just before it.
+//! What is usual for a node, learned while it serves its requests. Nothing is learned while it does not, so a fault never becomes normal by
+//! lasting. The usual load decides whether requests have fallen. The cost of a fault is computed from the rate just before the fault
+//! instead.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -11,7 +12,7 @@ use crate::statistics::lower_median;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds after the first reply in which errors may be older than the exporter's knowledge.
+/// Seconds after a node's first reply in which its errors may have begun before the exporter started.
 const LEARNING_SECONDS: f64 = 10.0;
 /// Seconds between two stored levels.
 const LEVEL_SECONDS: f64 = 30.0;
@@ -21,9 +22,9 @@ const MAX_LEVELS: usize = 10;
 const DOUBTFUL_SECONDS: f64 = 45.0;
 /// Length of a period for which the lowest usual rate is stored, in seconds.
 const LOWEST_SECONDS: f64 = 600.0;
-/// Number of such periods that are kept. The oldest began an hour ago.
+/// Number of periods of `LOWEST_SECONDS` that are kept. The oldest began an hour ago.
 const MAX_LOWEST: usize = 7;
-/// Seconds without an error with an old code after which it would be new again.
+/// Seconds without an error with an old code after which that code counts as new again.
 const OLD_CODE_SECONDS: f64 = 86_400.0;
 /// Number of errors by which chance may exceed twice the rate of an old code.
 const CHANCE_ERRORS: f64 = 5.0;
@@ -89,7 +90,7 @@ pub(super) struct Baseline {
     levels: VecDeque<(MonotonicTime, Level)>,
     /// The commands that have worked, with their last successful calls per second.
     pub(super) commands: BTreeMap<CommandName, f32>,
-    /// By code. Only state files of version 0.4.0 fill it.
+    /// The old errors, by their code. Only state files of version 0.4.0 fill this map.
     old_errors: BTreeMap<Box<str>, OldCode>,
     /// The lowest usual rate of successful requests since each of these times. Oldest first.
     #[serde(default)]
@@ -115,8 +116,9 @@ impl Baseline {
         is_learning
     }
 
-    /// Adds up the errors per second that have old codes. A code no longer counts as old if both its rate and its share have doubled.
-    /// Either one alone also changes with the load.
+    /// Adds up the errors per second that have old codes. A code no longer counts as old if both its rate and its share have doubled. A
+    /// change of the load can double either one alone. For example, errors that rise from 10 to 30 per second stay old if they are still
+    /// 1 % of the requests.
     pub(super) fn sum_old_codes(&self, rates: &RequestRates) -> f64 {
         let mut sum = 0.0;
         for (code, old) in &self.old_errors {
@@ -209,7 +211,7 @@ impl Baseline {
         self.lowest.drain(..self.lowest.len().saturating_sub(MAX_LOWEST));
     }
 
-    /// The lowest usual rate of successful requests in the last hour. A shorter job does not raise it.
+    /// The lowest usual rate of successful requests in the last hour. A job that runs for less than an hour does not raise this rate.
     pub(super) fn find_lowest(&self) -> Option<f64> {
         Some(self.lowest.iter().map(|(_, lowest)| *lowest).fold(self.usual()?.successful, f64::min))
     }

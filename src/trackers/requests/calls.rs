@@ -4,7 +4,6 @@ use crate::counters::Span;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
 
-/// The calls of one command between two replies.
 pub(super) struct Calls<'a> {
     pub(super) name: &'a CommandName,
     /// The calls that ran, with or without an error.
@@ -17,7 +16,6 @@ pub(super) struct Calls<'a> {
     pub(super) has_ever_succeeded: bool,
 }
 
-/// The commands that were called between two replies to INFO commandstats.
 pub(super) fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) -> Vec<Calls<'a>> {
     let commands = now.iter_with(before);
     let mut calls = Vec::with_capacity(commands.len());

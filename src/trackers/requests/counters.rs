@@ -26,7 +26,6 @@ const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
 /// Requests per second by which an estimate from INFO alone may be too low.
 const ESTIMATE_ERROR: f64 = 2.0;
 
-/// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Counters {
     /// The readings with counts by command, if the node reports such counts.

@@ -18,7 +18,8 @@ use rce_cluster::model::time::MonotonicTime;
 const MIN_REFUSED_LOGINS: f64 = 5.0;
 /// Seconds for which logins may have been refused before the start. Older refusals are taken for those of a forgotten client.
 const MAX_AGE_SECONDS: f64 = 6.0 * 3600.0;
-/// Share of the server's uptime that the refusals may take. Longer ones have run next to its successful requests.
+/// Share of the server's uptime that the refusals may take. Refusals that have lasted longer are taken to have run next to the successful
+/// requests, and so are no lockout.
 const MAX_UPTIME_SHARE: f64 = 0.75;
 /// Seconds without a sign of the lockout after which it is over. Clients wait between their attempts.
 const MAX_QUIET_SECONDS: f64 = 120.0;
@@ -76,7 +77,7 @@ impl EarlyLockout {
         Some(RequestFall { before, now: rates.successful })
     }
 
-    /// The mean rate of successful requests before the refusals; `None` if these are too old.
+    /// The mean rate of successful requests before the refusals; `None` if the refusals are too old.
     fn estimate_rate_before(&self, refused_per_second: f64) -> Option<f64> {
         let age = self.refused_logins / refused_per_second;
         if age > MAX_AGE_SECONDS || age > MAX_UPTIME_SHARE * self.uptime_seconds {

@@ -38,7 +38,7 @@ impl NodeRates<'_> {
                 || self.do_clients_back_off())
     }
 
-    /// Whether the missing requests are those that fail now. A job that ends as the errors begin does not look like that.
+    /// Whether the missing requests are those that fail now. The answer is no if a job has merely ended as the errors began.
     pub(super) fn are_failing_requests_missing(&self) -> bool {
         let Some(usual) = self.usual else { return false };
         self.are_errors_as_many_as_missing(usual)
@@ -46,7 +46,8 @@ impl NodeRates<'_> {
             || (self.do_failed_scripts_explain_fall(usual) && self.do_fewer_scripts_succeed())
     }
 
-    /// A job that sends long pipelines needs few reads from the network, so the reads alone do not show what is missing.
+    /// Whether fewer scripts succeed than usual, by more than chance. The reads from the network alone do not show what is missing, because
+    /// a job that sends long pipelines needs few reads.
     fn do_fewer_scripts_succeed(&self) -> bool {
         let usual_scripts = self.baseline.commands.iter().filter(|(name, _)| name.is_script());
         let before: f64 = usual_scripts.map(|(_, rate)| f64::from(*rate)).sum();
@@ -63,8 +64,9 @@ impl NodeRates<'_> {
         usual.successful - self.level.successful <= REQUESTS_PER_ERROR * self.new_errors.sum
     }
 
-    /// The commands inside a script count as requests, and may be any number. So a failing script is compared with what clients
-    /// send.
+    /// Whether failed scripts are most of the new errors, and explain the missing reads from the network. Reads are compared, because the
+    /// commands inside a script count as requests and may be any number. For example, 100 failed scripts per second explain up to 300
+    /// missing reads per second, or 1000 if scripts fail on the other shards, too.
     fn do_failed_scripts_explain_fall(&self, usual: Level) -> bool {
         let failed_scripts = CommandRates::sum_scripts(&self.new_errors.commands).failed;
         let reads = if self.is_most(self.outside.failed_scripts_elsewhere) {

@@ -21,7 +21,7 @@ pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 /// What a node did per second within some time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RequestRates {
-    /// Length of that time.
+    /// Length of the measured time, in seconds.
     pub seconds: f64,
     /// Requests that got no error.
     pub successful: f64,
@@ -35,7 +35,6 @@ pub struct RequestRates {
     pub commands: Vec<CommandRates>,
     /// The most redirects that can have gone to commands which copy keys.
     pub redirected_copies: f64,
-    /// Logins that succeeded.
     pub(crate) logins: f64,
     /// Logins with a wrong user or password, without those of this exporter.
     pub wrong_logins: f64,
@@ -96,22 +95,19 @@ impl CommandRates {
 }
 
 impl RequestRates {
-    /// Requests that failed.
     pub fn failed(&self) -> f64 {
         self.errors.iter().fold(0.0, |sum, (_, rate)| sum + rate)
     }
 
-    /// All requests.
     pub(crate) fn total(&self) -> f64 {
         self.successful + self.failed()
     }
 
-    /// A rate as a share of all requests.
+    /// Returns `rate` as a share of all requests.
     pub fn share(&self, rate: f64) -> f64 {
         divide(rate, self.total())
     }
 
-    /// Requests that failed with this code.
     pub fn failed_with(&self, code: &str) -> f64 {
         self.errors.iter().find(|(name, _)| *name == code).map_or(0.0, |(_, rate)| *rate)
     }
@@ -171,16 +167,12 @@ pub enum ErrorLevel {
     Severe,
 }
 
-/// What fails on a node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Failure {
-    /// A share of all requests.
     Requests,
-    /// A share of the scripts and functions.
     Scripts,
     /// Most calls of this command.
     Command(CommandName),
-    /// Logins.
     Logins,
 }
 
@@ -205,9 +197,9 @@ pub struct RequestFall {
 /// Successful requests have almost stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TrafficStop {
-    /// The first poll that showed it.
+    /// The first poll that showed the stop.
     pub seen_at: MonotonicTime,
-    /// The usual requests per second before.
+    /// The usual requests per second before the stop.
     pub before: f64,
 }
 
@@ -232,7 +224,6 @@ pub struct FailingRedirects {
     pub doubtful: f64,
 }
 
-/// The requests of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeRequests {
     /// The rates of the last 15 to 45 seconds; `None` until the node has replied twice.
@@ -244,7 +235,7 @@ pub struct NodeRequests {
     pub usual: Option<(f64, MonotonicTime)>,
     /// The node's usual errors per second.
     pub usual_errors: f64,
-    /// The successful requests per second since its previous reply, and the seconds since then; `None` without a reply now.
+    /// The successful requests per second since the node's previous reply, and the seconds since then; `None` without a reply now.
     pub since_last_reply: Option<(f64, f64)>,
     pub errors: Option<RequestErrors>,
     pub stop: Option<TrafficStop>,
@@ -257,7 +248,7 @@ pub struct NodeRequests {
     /// Whether there is a sign that requests hang or do not arrive, so that missing requests count as failed. Slow replies are no
     /// such sign.
     pub loses_requests: bool,
-    /// Since when the recent rates have requests that it refused because of its state, by the code of the error.
+    /// Since when the recent rates have requests that the node refused because of its state, by the code of the error.
     pub refusing_since: Vec<(&'static str, MonotonicTime)>,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
     pub successful_total: f64,
@@ -305,7 +296,6 @@ impl NodeRequests {
         if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
     }
 
-    /// Adds errors to the total of their code.
     pub(super) fn count_errors(&mut self, code: &'static str, count: f64) {
         match self.error_totals.iter_mut().find(|(known, _)| *known == code) {
             _ if count <= 0.0 => {}

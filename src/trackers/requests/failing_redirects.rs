@@ -19,10 +19,11 @@ use rce_cluster::model::time::MonotonicTime;
 const MIN_SECONDS: f64 = 60.0;
 /// Seconds without a redirect after which a streak of redirects has ended.
 const MAX_PAUSE: f64 = 12.0;
-/// Share of the `MOVED` replies that must be left over. The counters of two nodes are not read at the same moment.
+/// Share of a node's `MOVED` replies by which they must exceed the commands that all other nodes have handled. The margin is needed because
+/// the counters of two nodes are not read at the same moment. For example, 1000 redirects count as failing only if the other nodes have
+/// handled at most 900 commands.
 const MIN_EXCESS_SHARE: f64 = 0.1;
 
-/// What a node did per second within some seconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct RedirectRates {
     pub(super) seconds: f64,
@@ -43,7 +44,6 @@ struct Streak {
     is_reported: bool,
 }
 
-/// The redirects of one node.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct RedirectTracker {
     moved: Option<Streak>,
@@ -95,7 +95,7 @@ impl RedirectTracker {
     }
 }
 
-/// Adds a poll with `rate` redirects per second to a streak. It begins a streak, or ends one after a pause.
+/// Adds a poll with `rate` redirects per second to a streak. The poll can also begin a streak, or end one after a pause.
 fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTime) {
     if rate <= 0.0 {
         streak.take_if(|streak| now.seconds_since(streak.until) >= MAX_PAUSE);
@@ -139,7 +139,7 @@ impl Streak {
     }
 }
 
-/// Whether no key of an open slot has moved for a minute. Keys of other databases are not counted, so they may have.
+/// Whether no key of an open slot has moved for a minute. Keys of other databases are not counted, so such keys may have moved.
 pub fn is_idle(migration: &OpenMigration, view: &ClusterView) -> bool {
     let source = migration.source.and_then(|id| view.member(id)?.snapshot_with_info());
     migration.mechanism == MigrationMechanism::SetSlot

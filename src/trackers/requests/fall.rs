@@ -15,7 +15,7 @@ use rce_cluster::model::time::MonotonicTime;
 const MAX_DELAY_SECONDS: f64 = 60.0;
 /// Measurements that are compared in any case, for polls that are far apart.
 const MIN_COMPARISONS: u8 = 3;
-/// Factor by which a sign must grow within that time for its rise to go on, as it does in a rolling deployment.
+/// Factor by which a sign must grow within `MAX_DELAY_SECONDS` for its rise to go on, as it does in a rolling deployment.
 const CONTINUED_RISE: f64 = 1.1;
 /// Factor by which a sign must grow later to count as a new rise.
 const NEW_RISE: f64 = 2.0;
@@ -74,13 +74,13 @@ impl FallWatch {
         self.rise = Some(Rise { size, before, fallen_to: None, seen_at: now, comparisons: 0 });
     }
 
-    /// Forgets a sign that has ended.
     pub(crate) fn end_sign(&mut self) {
         self.rise = None;
     }
 
-    /// Compares the requests with those before the rise. They have fallen if at most this `share` of them is left, and they are
-    /// back when half of the gap to that share has closed: with a share of 70 %, at 85 %.
+    /// Compares the requests with those before the rise. The requests have fallen if at most this `share` of them is left. They are back
+    /// above the middle between that share and the earlier rate. For example, with a share of 70 %, 1000 requests per second have fallen at
+    /// 700, and are back above 850.
     pub(crate) fn compare(&mut self, successes: Successes, share: f64, now: MonotonicTime) {
         let Some(rise) = self.rise.as_mut().filter(|rise| rise.is_compared(now)) else { return };
         let Successes { per_second, seconds } = successes;

@@ -9,7 +9,6 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 
-/// The rates of the last healthy poll.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct HealthyRates {
     pub(crate) owners: Arc<[OwnerRate]>,
@@ -41,7 +40,7 @@ fn measure_owner(member: &Member, requests: &NodeRequests) -> Option<OwnerRate> 
 /// Commands per second of an owner of slots.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OwnerRate {
-    /// The slots that it owned.
+    /// The slots that the node owned.
     pub slots: SlotSet,
     /// Requests of applications per second.
     pub commands_per_second: f64,

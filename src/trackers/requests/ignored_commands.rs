@@ -56,7 +56,7 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
     growth.min_direct_commands = (growth.min_direct_commands - removed).max(0.0);
 }
 
-/// Removes all but so many failed and rejected calls of a command, and returns how many it has removed.
+/// Removes the failed and rejected calls of a command, except for `kept_failed` and `kept_rejected`. Returns how many calls it has removed.
 fn remove_errors(calls: &mut Calls<'_>, kept_failed: f64, kept_rejected: f64) -> f64 {
     let failed = (calls.failed - kept_failed).max(0.0);
     let rejected = (calls.rejected - kept_rejected).max(0.0);
@@ -82,8 +82,9 @@ fn can_be_ignored(code: &str) -> bool {
         && !REDIRECTS.contains(&code)
 }
 
-/// Removes up to so many errors, and returns how many there were. They come from the smallest count that is large enough, or
-/// else from the largest counts.
+/// Removes up to `wanted` errors, and returns how many it has removed. The errors come from the smallest count that is large enough, or
+/// else from the largest counts. For example, with counts of 100, 40 and 5, 30 errors come from the 40, and 120 errors come from the 100
+/// and the 40.
 fn take_best_fit(errors: &mut BTreeMap<&'static str, f64>, wanted: f64) -> f64 {
     let mut counts =
         Vec::from_iter(errors.iter_mut().filter(|(code, _)| can_be_ignored(code)).map(|(_, count)| count));

@@ -1,4 +1,4 @@
-//! Removes the reads of watched keys from the requests. They are commands that applications send, too.
+//! Removes the reads of watched keys from the requests. These reads use commands that applications send, too.
 //!
 //! The exporter knows its own reads. It sends one `ASKING` for each of them, so the calls of `ASKING` also show the reads of a second
 //! exporter. Further calls are those of applications.
@@ -64,7 +64,7 @@ pub(super) fn remove_key_reads(commands: &mut [Calls<'_>], now: OwnReads, before
         }
     }
 
-    // Marks that no successful read explains belong to reads that got an error. All further errors are those of applications.
+    // Calls of `ASKING` that no successful read explains belong to reads that got an error. All further errors are those of applications.
     for command in list_reading_commands() {
         let Some(calls) = find_calls(commands, command) else { continue };
         errors.rejected += remove_rejections(calls, &mut foreign);
@@ -100,7 +100,7 @@ fn count_marks(commands: &[Calls<'_>]) -> f64 {
     asking.map_or(0.0, |calls| calls.executed + calls.rejected)
 }
 
-/// Removes as many failed calls as are `left`, and returns their number.
+/// Removes up to `left` failed calls, lowers `left` by their number, and returns that number.
 fn remove_failures(calls: &mut Calls<'_>, left: &mut f64) -> f64 {
     let failures = take_up_to(left, calls.failed);
     calls.executed -= failures;
@@ -108,7 +108,7 @@ fn remove_failures(calls: &mut Calls<'_>, left: &mut f64) -> f64 {
     failures
 }
 
-/// Removes as many rejected calls as are `left`, and returns their number.
+/// Removes up to `left` rejected calls, lowers `left` by their number, and returns that number.
 fn remove_rejections(calls: &mut Calls<'_>, left: &mut f64) -> f64 {
     let rejections = take_up_to(left, calls.rejected);
     calls.rejected -= rejections;

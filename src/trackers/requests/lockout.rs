@@ -1,5 +1,6 @@
-//! Finds out whether refused logins began when the successful requests collapsed. A forgotten client does not stop the others.
-//! They may also begin earlier, and grow as the requests fall: after a change of the password, open connections work until they close.
+//! Finds out whether refused logins began when the successful requests collapsed. A forgotten client with a wrong password does not stop
+//! the other clients. The refusals may also begin earlier, and grow as the requests fall: after a change of the password, open connections
+//! work until they close.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +12,6 @@ const MAX_EARLIER: f64 = 30.0;
 /// Seconds by which the requests may collapse after the logins were first refused.
 const MAX_LATER: f64 = 45.0;
 
-/// When the requests of a node collapsed, and when its refused logins rose.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct LockoutOnset {
     /// The last measurement in which the requests had not collapsed.

@@ -18,11 +18,9 @@ pub(super) struct OutsideFacts {
     pub(super) is_abnormal: bool,
 }
 
-/// The present and the usual requests of one node.
 pub(super) struct NodeRates<'a> {
     pub(super) rates: &'a RequestRates,
     pub(super) new_errors: NewErrors,
-    /// The present load.
     pub(super) level: Level,
     pub(super) outside: &'a OutsideFacts,
     pub(super) baseline: &'a Baseline,

@@ -23,11 +23,11 @@ use rce_cluster::model::time::MonotonicTime;
 const MIN_FAILED_CALLS: f64 = 5.0;
 /// Failed calls from which the share of a single node counts.
 const MIN_FAILED_CALLS_OF_NODE: f64 = 20.0;
-/// Share of its calls from which a command always fails.
+/// A command counts as always failing if at least this share of its calls fails.
 const ALWAYS: f64 = 0.9;
 /// Standard deviations by which chance may raise the errors among few calls.
 const CHANCE_DEVIATIONS: f64 = 4.0;
-/// Seconds without an old error after which it would be new again. A weekly job returns in time.
+/// Seconds without an old error after which that error counts as new again. The errors of a weekly job thus stay old.
 const MAX_ABSENT_SECONDS: f64 = 8.0 * 86_400.0;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -37,12 +37,11 @@ struct OldShare {
     seen_at: MonotonicTime,
 }
 
-/// The old errors of a cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct OldErrors {
     /// The nodes of the first poll whose counters were not read yet; `None` before that poll.
     unread: Option<BTreeSet<NodeId>>,
-    /// By command.
+    /// The old share of failed calls, by command.
     shares: BTreeMap<Box<str>, OldShare>,
 }
 
@@ -85,7 +84,7 @@ impl NewErrors {
         Self { sum: rates.sum_own_errors(), commands }
     }
 
-    /// Lowers the errors to at most so many per second.
+    /// Lowers the errors to at most `most` per second.
     pub(super) fn limit_to(&mut self, most: f64) {
         self.sum = self.sum.min(most);
         for command in &mut self.commands {
@@ -166,7 +165,8 @@ fn find_share(command: &CommandRates) -> f64 {
     divide(command.failed_calls, command.failed_calls + command.successful)
 }
 
-/// Whether at most twice this share of the calls fails, or no more than chance explains.
+/// Whether at most twice the old `share` of a command's calls fails, or no more than chance explains. For example, with an old share of
+/// 10 %, up to 200 of 1000 calls may fail.
 fn is_within_share(command: &CommandRates, share: f64, seconds: f64) -> bool {
     let expected = share * (command.failed_calls + command.successful) * seconds;
     let by_chance = CHANCE_DEVIATIONS * (expected * (1.0 - share)).sqrt();

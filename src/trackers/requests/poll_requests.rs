@@ -4,8 +4,9 @@
 use super::facts::RequestRates;
 use super::rate_before_fault::Step;
 
-/// Commands per second by which an estimate may exceed twice the known rate. A higher estimate may be the key count of another
-/// exporter. It is left out, and the next poll reads the counts by command.
+/// Commands per second by which an estimate may exceed twice the known rate. A higher estimate may be the key count of another exporter. It
+/// is left out, and the next poll reads the counts by command. For example, with 100 known commands per second, estimates of up to 220
+/// count.
 const MAX_JUMP: f64 = 20.0;
 
 /// Commands per second below which an estimate for an idle node is only a matter of timing.
@@ -28,8 +29,8 @@ impl PollRequests {
         self.others[0].min(self.others[1]).max(0.0)
     }
 
-    /// Estimates the successful commands of applications in a poll in which the node has `processed` so many commands in all.
-    /// `latest` has the exact rates if this poll has measured them.
+    /// Estimates the successful commands of applications in a poll in which the node has run `processed` commands in all. `latest` has the
+    /// exact rates if this poll has measured them.
     pub(super) fn estimate(
         &mut self,
         processed: f64,

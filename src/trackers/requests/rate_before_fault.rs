@@ -1,8 +1,8 @@
 //! The rate before a fault: what applications sent to a node in the last half minute without a sign of a fault. The impact, the
 //! traffic after a failover and the records of incidents all compare with it.
 //!
-//! Its limits are the rates of the two halves of that time, and of its last poll if chance does not explain that one. A rate
-//! that was changing may have gone on to change as much again.
+//! The rate has a lower and an upper limit. The limits come from the rates of the two halves of that time, and from the rate of the last
+//! poll if chance does not explain its difference. A rate that was changing may have gone on to change as much again.
 
 use std::collections::VecDeque;
 
@@ -14,7 +14,7 @@ use rce_cluster::model::time::MonotonicTime;
 const HALF_SECONDS: f64 = 15.0;
 /// The fewest seconds that give a rate. Polls are joined into one step until the step is that long.
 const MIN_SECONDS: f64 = 3.0;
-/// Seconds by which a gradual fault can precede its first sign. Clients are also taken to need so long to return after any fault.
+/// Seconds by which a gradual fault can precede its first sign. Clients are also taken to need this long to return after any fault.
 const DOUBTFUL_SECONDS: f64 = 10.0;
 /// Share by which a steady rate may go on to change.
 const MARGIN: f64 = 0.05;
@@ -46,13 +46,12 @@ impl RateBeforeFault {
 /// How a fault shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Onset {
-    /// In the first poll after it has begun, such as a missing reply.
+    /// The fault shows in the first poll after it has begun, as a missing reply does.
     Sudden,
-    /// One or two polls later, such as errors, which need the counts by command.
+    /// The fault shows one or two polls later, as errors do, which need the counts by command.
     Gradual,
 }
 
-/// The successful commands within some seconds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Step {
     pub(super) commands: f32,
@@ -74,7 +73,6 @@ pub(super) struct RecentRequests {
 }
 
 impl RecentRequests {
-    /// Adds a poll with a sign of a fault.
     pub(super) fn add_fault(&mut self, onset: Onset, now: MonotonicTime) {
         let new_seconds = std::mem::take(&mut self.new_seconds);
         let mut doubtful = if onset == Onset::Gradual { new_seconds.min(DOUBTFUL_SECONDS) } else { 0.0 };
@@ -84,7 +82,6 @@ impl RecentRequests {
         self.fault_at = Some(now);
     }
 
-    /// Adds a poll without a sign of a fault.
     pub(super) fn add_step(&mut self, step: Step, request_share: f64, now: MonotonicTime) {
         let seconds = f64::from(step.seconds);
         // The step has begun a poll earlier, and polls start slightly early or late.

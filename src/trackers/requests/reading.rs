@@ -49,7 +49,6 @@ pub(super) struct Processed {
     other_errors: u64,
 }
 
-/// The counters in one reply.
 #[derive(Clone, Debug)]
 pub(super) struct RequestReading {
     pub(super) processed: Processed,
@@ -70,7 +69,6 @@ pub(super) struct RequestReading {
     imported_bytes: u64,
 }
 
-/// What a node has counted between two replies.
 pub(super) struct Growth<'a> {
     pub(super) seconds: f64,
     pub(super) is_primary: bool,
@@ -107,7 +105,7 @@ impl Growth<'_> {
         GREETINGS_PER_CONNECTION * self.connections + of_tools.max(self.own_unknown_commands)
     }
 
-    /// The refused logins of replicas. A replica sends one `PING` before its login and several `REPLCONF` after it, and the node
+    /// Counts the refused logins of replicas. A replica sends one `PING` before its login and several `REPLCONF` after it, and the node
     /// rejects them all.
     pub(super) fn count_logins_of_replicas(&self) -> f64 {
         let count_rejected = |name| {

@@ -46,8 +46,9 @@ impl RoleHistory {
         self.trouble_since.is_some_and(|(_, was_seen)| was_seen)
     }
 
-    /// The successful requests per second with which a later fall is compared. It is the lower of the usual and the recent rate,
-    /// so that neither a short job nor a job that has ended raises it.
+    /// The successful requests per second with which a later fall is compared. The result is the lower of the usual and the recent rate. So
+    /// neither a short job, which raises the recent rate, nor a job that has ended, which leaves the usual rate high, makes a fall seem
+    /// larger.
     pub(super) fn find_rate_before_fall(&self) -> Option<f64> {
         let usual = self.baseline.usual()?.successful;
         Some(self.recent.measure().map_or(usual, |recent| recent.high.min(usual)))
@@ -115,7 +116,7 @@ impl RoleHistory {
 
         let mut watch = self.old_error_rise;
         if node.new_errors.sum >= rise / 2.0 {
-            // Most of the rise counts as new anyway.
+            // Most of the rise already counts as new errors, so nothing needs to be counted again.
             return watch;
         }
 

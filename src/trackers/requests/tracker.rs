@@ -45,7 +45,6 @@ pub(crate) struct Conditions<'a> {
     pub(crate) awaiting_clients: Vec<NodeId>,
 }
 
-/// The requests of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RequestTracker {
     roles: BTreeMap<NodeId, RoleHistory>,

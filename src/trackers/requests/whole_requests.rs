@@ -1,5 +1,5 @@
-//! Servers count each command inside a script or a transaction, and applications see one request. Only a lower limit of these
-//! requests is known.
+//! Estimates how many requests applications have sent. Servers count each command inside a script or a transaction, while an application
+//! sees one request. So only a lower limit of the requests is known.
 
 use super::calls::Calls;
 use super::reading::Growth;
@@ -7,7 +7,8 @@ use super::reading::Growth;
 /// Number of commands that a script or a transaction is taken to have at most.
 const MAX_PARTS: f64 = 100.0;
 
-/// How many requests the `successful` commands are at least.
+/// Returns a lower limit of the requests that the `successful` commands belong to. For example, of 1000 commands with 5 scripts, up to 500
+/// may have run inside the scripts, so at least 500 were requests.
 pub(super) fn count_whole_requests(growth: &Growth<'_>, successful: f64) -> f64 {
     let sum = |is_counted: fn(&Calls<'_>) -> bool| -> f64 {
         growth.commands.iter().flatten().filter(|calls| is_counted(calls)).map(|calls| calls.executed).sum()

@@ -38,10 +38,9 @@ const MAX_LISTS_IN_A_ROW: u32 = 3;
 /// How long a pause goes on without a paused client, if nothing is written: clients time out, and wait before they try again.
 const RECONNECT_TIME: Duration = Duration::from_secs(20);
 
-/// Longer than the pause of a handover or an atomic migration, which end after ten seconds at the latest.
+/// The longest pause that a handover or an atomic migration explains. Both end their pause after ten seconds at the latest.
 const PLANNED_TIME: Duration = Duration::from_secs(15);
 
-/// What one poll shows of an owner.
 #[derive(Clone, Copy, Debug)]
 struct PauseReading {
     at: MonotonicTime,
@@ -102,7 +101,6 @@ struct OwnerState {
     pause: Option<Pause>,
 }
 
-/// The blocked clients of the owners of slots.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PauseTracker {
     owners: BTreeMap<NodeId, OwnerState>,
@@ -116,7 +114,6 @@ impl PauseTracker {
         }
     }
 
-    /// Adds a view.
     pub(crate) fn update(&mut self, view: &ClusterView) -> WritePauses {
         let mut pauses = WritePauses::default();
         let mut known = std::mem::take(&mut self.owners);

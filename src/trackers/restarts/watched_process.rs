@@ -30,7 +30,7 @@ const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };
 
 /// Bytes by which the memory must grow within [`MEMORY_WINDOW`] to be a sign.
 const MIN_GROWTH: u64 = 10_000_000;
-/// Share of the memory that must be new, too.
+/// Share of the memory that must be new for the growth to be a sign, in addition to `MIN_GROWTH`.
 const MIN_GROWTH_SHARE: f64 = 0.1;
 
 /// The lowest likely memory limit of a container, as a share of `maxmemory`. A server does not show the real limit.
@@ -45,17 +45,15 @@ const FULL_HOST_SHARE: f64 = 0.8;
 /// with the same id.
 const MAX_OVERLAP: f64 = 60.0;
 
-/// How a process has failed to reply since its last reply.
 #[derive(Clone, Copy, Debug, Default)]
 struct Silence {
     /// Number of polls in which the process accepted the connection and did not reply.
     blocked_polls: u32,
     is_host_silent: bool,
-    /// Whether its host has refused a connection. Later errors are those of the next process.
+    /// Whether the host of the process has refused a connection. Later errors are those of the next process.
     has_ended: bool,
 }
 
-/// The process that last replied for a member.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct WatchedProcess {
     process: Process,
@@ -67,7 +65,7 @@ pub(super) struct WatchedProcess {
     can_be_replaced: bool,
     /// The sign of a cause in the last reply of the process.
     sign: Option<RestartSign>,
-    /// Whether a poll has followed that of its last reply.
+    /// Whether another poll has followed the poll with the last reply of the process.
     was_polled_since: bool,
     #[serde(skip)]
     silence: Silence,
@@ -76,7 +74,6 @@ pub(super) struct WatchedProcess {
 }
 
 impl WatchedProcess {
-    /// Starts to watch a process at its first reply.
     pub(super) fn new(view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) -> Self {
         let mut new = Self {
             process: Process::from_snapshot(snapshot),

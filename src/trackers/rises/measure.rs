@@ -18,7 +18,6 @@ const LEFT_OUT_CODES: [&str; 3] = ["ASK", "CLUSTERDOWN", "MOVED"];
 /// Share of the floor of its scale below which a value counts as 0. That saves the memory for most commands.
 const NEGLIGIBLE: f32 = 0.01;
 
-/// The value of one compared number between two replies.
 pub(super) struct Sample {
     pub(super) signal: Signal,
     pub(super) value: f32,
@@ -26,7 +25,6 @@ pub(super) struct Sample {
     pub(super) time_ratio: Option<f32>,
 }
 
-/// The fields and the errors in one reply.
 #[derive(Clone, Debug)]
 pub(super) struct SignalReading {
     fields: [u64; FIELDS.len()],
@@ -139,7 +137,7 @@ fn find_key_command(sample: &Sample) -> Option<KeyCommand> {
     KeyCommand::ALL.into_iter().find(|command| command.is_counted_as(name))
 }
 
-/// Whether exporters can have sent a command so often per second. Only their key counts send many.
+/// Whether exporters can have sent a command `calls` times per second. Only their key counts send many.
 fn may_be_own(name: &str, calls: f32) -> bool {
     let is_same = |args: &[&str]| name.split('|').zip(args).all(|(word, arg)| word.eq_ignore_ascii_case(arg));
     [CommandId::CountKeysInSlot, CommandId::DbSize].iter().any(|id| is_same(id.definition().args))

@@ -13,7 +13,8 @@ const PERIOD_SECONDS: f64 = 60.0;
 const FIRST_PERIOD_SECONDS: f64 = 9.0;
 /// Seconds since the end of the periods that count as earlier. A finding can open minutes after its cause.
 const MIN_AGE: f64 = 300.0;
-/// Share of the history that replaces [`MIN_AGE`] while the history is short.
+/// Share of the history that replaces [`MIN_AGE`] while the history is short. For example, with 90 s of history, periods count as earlier
+/// if they ended 60 s ago.
 const MIN_AGE_RATIO: f64 = 2.0 / 3.0;
 /// Most numbers that are kept. A server has about 400 commands.
 const MAX_SERIES: usize = 1000;
@@ -21,7 +22,7 @@ const MAX_SERIES: usize = 1000;
 #[derive(Clone, Debug)]
 struct PeakSeries {
     signal: Signal,
-    /// By period, newest first.
+    /// The highest value in each period, newest first.
     peaks: [f32; PERIODS],
 }
 

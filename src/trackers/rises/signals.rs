@@ -105,12 +105,11 @@ pub(super) static FIELDS: [Field; 31] = [
     row("mem_cluster_links", "the memory of cluster bus links", MEMORY, Family::Bus),
 ];
 
-/// A number that is compared.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Signal {
-    /// By its index in the table.
+    /// A field of INFO or CLUSTER INFO, by its index in the table of fields.
     Field(usize),
-    /// By the code that may be shown.
+    /// The errors with one code, in the form in which that code may be shown.
     Error(&'static str),
     CommandTime(CommandName),
     CommandCalls(CommandName),

@@ -13,9 +13,10 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
 use rce_cluster::model::time::MonotonicTime;
 
-/// A rise belongs to a finding if it comes at most so long before or after the finding opens.
+/// A rise belongs to a finding if it comes at most this long before or after the finding opens.
 pub const SAME_TIME: Duration = Duration::from_secs(60);
-/// The score from which a value is a rise.
+/// The factor by which a value must exceed its earlier peak plus the floor of its scale to be a rise. For example, with a peak of 30
+/// clients and a floor of 10, a rise begins at 100 clients.
 const MIN_SCORE: f32 = 2.5;
 /// How long a node that goes or returns disturbs its shard. After this time, the earlier values include the consequences.
 const DISTURBANCE: Duration = Duration::from_secs(360);
@@ -39,7 +40,6 @@ impl Rise {
     }
 }
 
-/// The numbers of one node in its present role.
 #[derive(Clone, Debug, Default)]
 struct NodeNumbers {
     is_primary: Option<bool>,
@@ -54,10 +54,9 @@ struct NodeNumbers {
     rises: Vec<Rise>,
 }
 
-/// The numbers of all nodes.
 #[derive(Clone, Debug, Default)]
 pub struct RiseTracker {
-    /// Shared, because each save copies all trackers.
+    /// The numbers of each node. They are in an `Arc`, because each save of the state copies all trackers.
     nodes: BTreeMap<NodeId, Arc<NodeNumbers>>,
 }
 

@@ -15,7 +15,6 @@ use rce_cluster::model::time::MonotonicTime;
 /// Number of characters of a value that are kept.
 const MAX_VALUE_LENGTH: usize = 120;
 
-/// The last settings of each node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SettingTracker {
     known: BTreeMap<NodeId, Arc<Settings>>,

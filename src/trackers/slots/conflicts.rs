@@ -53,7 +53,7 @@ pub struct SlotConflicts {
 }
 
 impl SlotConflicts {
-    /// The slots for which so many polls have shown two primaries.
+    /// The slots for which `polls` polls have shown two primaries.
     #[doc(hidden)]
     pub fn find_confirmed(&self, polls: usize) -> SlotSet {
         let confirmed = self.lasting_for(polls).filter(|(.., seen)| *seen >= polls.min(MAX_POLLS));

@@ -37,11 +37,9 @@ pub(crate) struct MemberFacts<'a> {
     pub(crate) pauses: &'a WritePauses,
 }
 
-/// The gaps in service.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct GapTracker {
     record: ServiceRecord,
-    /// The gaps that have not ended.
     open: Vec<OpenGap>,
     #[serde(skip)]
     stalls: OwnerStalls,
@@ -220,7 +218,6 @@ impl GapTracker {
         }
     }
 
-    /// Returns the gaps for the result of this poll.
     pub(crate) fn finish_poll(&mut self) -> ServiceRecord {
         let mut brief_gaps = Vec::new();
         for gap in self.select_gaps(|gap| gap.is_confirmed && gap.brief_seconds > 0.0) {
@@ -258,7 +255,7 @@ impl GapTracker {
 }
 
 impl OpenGap {
-    /// Adds whether its slots count as uncovered, and whether the owner or its peers show that it is blocked.
+    /// Adds whether the slots of the gap count as uncovered, and whether the owner or its peers show that it is blocked.
     fn add_evidence(&mut self, view: &ClusterView) {
         let gap = &mut self.gap;
         let now = view.polled_at;

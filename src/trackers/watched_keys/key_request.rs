@@ -9,7 +9,6 @@ use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 /// Size of a request, at most: its reads, and the consumer groups that they are expected to list.
 const MAX_SIZE: usize = 1000;
 
-/// A request to one node.
 #[derive(Clone, Debug)]
 pub(super) struct KeyRequest {
     pub(super) stage: ReadStage,
@@ -19,11 +18,10 @@ pub(super) struct KeyRequest {
     size: usize,
     /// The commands in this request that test a permission. Each is sent for only one key.
     trials: Vec<KeyCommand>,
-    /// The number of `ASKING` that end it.
+    /// The number of `ASKING` commands at the end of the request.
     marks: usize,
 }
 
-/// The reads of one key in a request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RequestPart {
     /// The index of the key in the configuration.
@@ -31,7 +29,6 @@ pub(super) struct RequestPart {
     pub(super) reads: usize,
 }
 
-/// What has become of a key that was offered to a request.
 pub(super) enum Admission {
     Added,
     /// The key has nothing to read that the node allows.
@@ -75,7 +72,7 @@ impl KeyRequest {
             return Admission::Postponed;
         }
 
-        // A stream whose last request has failed gets one of its own, so that a second failure shows the cause.
+        // A stream whose last request has failed gets a request of its own, so that a second failure shows the cause.
         let size = match due.stage {
             ReadStage::Length => reads.len(),
             ReadStage::Groups if key.stream.failures > 0 => MAX_SIZE,

@@ -41,7 +41,6 @@ pub(super) struct DueRead {
     pub(super) target: ReadTarget,
 }
 
-/// The node whose replies are added.
 pub(super) struct ReplySource<'a> {
     pub(super) view: &'a ClusterView,
     pub(super) permissions: &'a NodePermissions,
@@ -49,7 +48,6 @@ pub(super) struct ReplySource<'a> {
     pub(super) server_time: WallTime,
 }
 
-/// What is known of one key.
 #[derive(Clone, Debug)]
 pub(super) struct KeyTracker {
     pub(super) name: Arc<str>,
@@ -57,16 +55,16 @@ pub(super) struct KeyTracker {
     /// The node that had the slot at the last read.
     pub(super) owner: Option<NodeId>,
     pub(super) due: Option<DueRead>,
-    /// The requests for it in this poll.
+    /// The number of requests for the key in this poll.
     requests: usize,
     /// The result of the last read, without the groups. It stands in while the replies of a poll are missing.
     contents: KeyContents,
     /// Why the last read has failed.
     failure: Option<ReadFailure>,
-    /// The command for its length; `None` unless it had a type with entries at the last read.
+    /// The command that reads the length of the key; `None` unless the key had a type with entries at the last read.
     length_command: Option<KeyCommand>,
     pub(super) stream: StreamTracker,
-    /// `None` unless the configuration declares it as a schedule.
+    /// The overdue jobs; `None` unless the configuration declares the key as a schedule.
     schedule: Option<ScheduleTracker>,
     was_seen: bool,
     /// The commands that the owner allows, but not with this key.
@@ -310,7 +308,6 @@ impl KeyTracker {
         self.stream.forget_values();
     }
 
-    /// Ends the read that is due, because it has failed.
     pub(super) fn fail(&mut self, failure: ReadFailure) {
         self.failure = Some(failure);
         self.skip_read();
@@ -353,7 +350,7 @@ impl KeyTracker {
         }
     }
 
-    /// A schedule that does not exist has no overdue job.
+    /// Returns the overdue jobs of the key. A schedule that does not exist has no overdue job.
     fn find_overdue_jobs(&self) -> Option<OverdueJobs> {
         let schedule = self.schedule.as_ref()?;
         match self.contents {

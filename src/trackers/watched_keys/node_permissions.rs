@@ -11,7 +11,6 @@ use rce_cluster::model::watched_keys::{KeyRefusal, RefusalReason};
 /// Part of each `NOPERM` reply about a key. A `NOPERM` reply about a command has "permissions to run" instead.
 const DENIED_KEY: &str = "permissions to access";
 
-/// What one node has replied to each command.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodePermissions([Permission; KeyCommand::ALL.len()]);
 
@@ -26,7 +25,6 @@ enum Permission {
 }
 
 impl NodePermissions {
-    /// Whether a command is not sent.
     pub(super) fn is_refused(&self, command: KeyCommand) -> bool {
         matches!(self.0[command as usize], Permission::Refused(_))
     }
@@ -36,7 +34,6 @@ impl NodePermissions {
         matches!(self.0[command as usize], Permission::Untried | Permission::DueAgain(_))
     }
 
-    /// The refusal in the last reply to a command.
     pub(super) fn find_refusal(&self, command: KeyCommand) -> Option<&KeyRefusal> {
         match &self.0[command as usize] {
             Permission::Refused(refusal) | Permission::DueAgain(refusal) => Some(refusal),

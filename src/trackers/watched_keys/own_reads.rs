@@ -31,7 +31,7 @@ const ATTEMPTS: usize = 2;
 /// What stands before the number in a line `errorstat_CODE`.
 const COUNT_PREFIX: &str = "count=";
 
-/// The errors of a read that has run. With all others, the server rejects the call before it looks for the key.
+/// The errors of a read that has run. With any other error, the server rejects the call before it looks for the key.
 const ERRORS_OF_READS: [&str; 3] = ["ERR", "NOGROUP", "WRONGTYPE"];
 
 /// The exporter's reads on all nodes of a cluster. It outlasts a reload, because the counters would otherwise jump.
@@ -45,7 +45,7 @@ struct NodeReads {
     process: Process,
     totals: Totals,
     calls: OwnReads,
-    /// By the field of INFO.
+    /// The exporter's part of each counter, by the field of INFO.
     shares: BTreeMap<String, OwnShare>,
     earlier_errors: Option<EarlierErrors>,
 }
@@ -55,14 +55,15 @@ struct NodeReads {
 struct OwnShare {
     /// The counter in the last reply.
     last: u64,
-    /// What is subtracted from it.
+    /// The amount that is subtracted from the server's counter.
     removed: u64,
-    /// What the exporter has added since that reply.
+    /// What the exporter has added to the counter since the last reply.
     added: u64,
 }
 
 impl OwnShare {
-    /// Returns the rest of the counter. The rest never falls, also if the server has counted less than expected.
+    /// Returns the server's counter without the exporter's part. The result never falls between resets, even if the server has counted less
+    /// than expected. For example, if the exporter has added 20 and the counter has grown by only 15, then 15 are subtracted.
     fn remove_from(&mut self, counter: u64) -> u64 {
         let Some(growth) = counter.checked_sub(self.last) else {
             *self = Self { last: counter, ..Self::default() };

@@ -23,7 +23,6 @@ use rce_cluster::model::watched_keys::{MAX_CLUSTER_GROUPS, ReadFailure, WatchedK
 #[derive(Clone, Debug, Default)]
 pub struct KeyHistories(BTreeMap<Arc<str>, KeyTracker>);
 
-/// The reads of the watched keys of one cluster.
 #[derive(Debug)]
 pub struct ReadPlan {
     keys: Vec<KeyTracker>,
@@ -226,7 +225,8 @@ impl ReadPlan {
         }
     }
 
-    /// Leaves out the streams with the most groups until the cluster is within its limit. So leaked groups hide no small stream.
+    /// Leaves out the streams with the most groups until the cluster is within its limit. A stream with thousands of abandoned groups thus
+    /// does not displace the small streams.
     fn limit_groups(&mut self, now: MonotonicTime) {
         let mut total: usize = self.keys.iter().filter_map(|key| key.stream.count).sum();
         while total > MAX_CLUSTER_GROUPS {
@@ -236,7 +236,6 @@ impl ReadPlan {
         }
     }
 
-    /// Records that the request to a node has failed.
     pub fn add_failure(
         &mut self,
         node: NodeId,

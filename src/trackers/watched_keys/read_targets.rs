@@ -5,7 +5,6 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::error_codes::MOVED;
 use rce_cluster::model::reply::Reply;
 
-/// The node that gets the commands for a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ReadTarget {
     pub(super) node: NodeId,
@@ -31,7 +30,7 @@ pub(super) struct Redirect<'a> {
 }
 
 impl<'a> Redirect<'a> {
-    /// `None` for any other reply.
+    /// Parses a redirect; `None` for any other reply.
     pub(super) fn from_reply(reply: &'a Reply) -> Option<Self> {
         let Reply::Error { code, text } = reply else { return None };
         if code != MOVED && code != "ASK" {

@@ -17,15 +17,13 @@ const BULLMQ_UNIT: f64 = 4096e3;
 /// nanoseconds.
 const UNITS: [f64; 5] = [1.0, 1e3, 1e6, BULLMQ_UNIT, 1e9];
 
-/// September 2001, in seconds.
+/// The Unix time of September 2001, in seconds. For each unit except seconds, the range of scores begins at this time.
 const EARLIEST_TIME: f64 = 1e9;
 
-/// What is known of one schedule.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ScheduleTracker {
-    /// The result of the last read.
     pub(super) overdue: Option<OverdueJobs>,
-    /// The units in which it has had overdue jobs. Only they are queried for long overdue jobs.
+    /// The units in which the schedule has had overdue jobs. Only these units are queried for long overdue jobs.
     used_units: Vec<f64>,
 }
 
@@ -38,7 +36,7 @@ impl ScheduleTracker {
         all.chain(long).collect()
     }
 
-    /// Adds the replies to these calls, among others. Returns whether a further read is needed.
+    /// Adds the replies to the calls of `list_reads`, which may stand among other replies. Returns whether a further read is needed.
     pub(super) fn add_replies(&mut self, replies: &[(KeyCall, Reply)]) -> bool {
         self.overdue = None;
         let own_replies = replies.iter().filter(|(call, _)| call.command == KeyCommand::OverdueJobs);

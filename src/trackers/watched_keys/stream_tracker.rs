@@ -26,10 +26,8 @@ const MAX_FAILURES: u32 = 2;
 /// Gone groups of a stream that are remembered even if it had fewer groups before.
 const MIN_GONE_GROUPS: usize = 10;
 
-/// What is known of the groups of one stream.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StreamTracker {
-    /// The result of the last read.
     pub(super) groups: StreamGroups,
     /// The exported groups of the last list, by their names.
     histories: BTreeMap<Arc<str>, GroupHistory>,
@@ -48,7 +46,6 @@ impl StreamTracker {
         self.gone_groups.retain(|group| now.seconds_since(group.since) < LOSS_NOTE_SECONDS);
     }
 
-    /// Whether the listing of the stream's groups is paused.
     pub(super) fn is_paused(&self) -> bool {
         self.paused_until.is_some()
     }
@@ -125,7 +122,7 @@ impl StreamTracker {
         self.add_gone_groups(earlier.histories, max_gone, now);
     }
 
-    /// Keeps the newest `limit` gone groups, so that groups with ever new names need no growing memory.
+    /// Keeps the newest `limit` gone groups, so that groups whose names keep changing do not make the memory grow.
     fn add_gone_groups(
         &mut self,
         groups: BTreeMap<Arc<str>, GroupHistory>,

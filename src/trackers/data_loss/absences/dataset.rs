@@ -22,7 +22,7 @@ pub(super) struct Dataset {
 
 /// The first reply of a new process.
 pub(super) struct Start {
-    /// Whether it has loaded an AOF with all writes of the previous process.
+    /// Whether the new process has loaded an AOF with all writes of the previous process.
     pub(super) has_all_keys: bool,
     /// Whether the previous process had no keys to lose.
     pub(super) was_empty: bool,

@@ -1,4 +1,4 @@
-//! Since when the AOF of each node has all commands. A rewrite replaces them by the keys that the node has when it begins.
+//! Since when the AOF of each node has all commands. A rewrite replaces the commands by the keys that the node has when the rewrite begins.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,6 @@ pub(super) struct AofState {
     pub(super) begun_at: Option<MonotonicTime>,
 }
 
-/// Adds the reply of a node.
 pub(super) fn update(states: &mut BTreeMap<NodeId, AofState>, node: Node<'_>, now: MonotonicTime) {
     let sizes = node.unsigned("aof_base_size").zip(node.unsigned("aof_current_size"));
     let state =

@@ -15,9 +15,9 @@ pub struct Flush {
     pub node: NodeId,
     pub shard: Arc<str>,
     pub command: FlushCommand,
-    /// The keys that it removed, as counted by the last poll before it.
+    /// The keys that the flush removed, as counted by the last poll before the flush.
     pub keys: u64,
-    /// Whether it emptied an owner of slots that is no cache.
+    /// Whether the flush emptied an owner of slots that is no cache.
     pub is_loss: bool,
     /// The flush happened after the poll at this time.
     pub held_until: MonotonicTime,
@@ -25,14 +25,14 @@ pub struct Flush {
     pub emptied_at: MonotonicTime,
     /// The poll that showed the command.
     pub seen_at: MonotonicTime,
-    /// Number of flush commands in its shard since `held_until`. An AOF has all of them.
+    /// Number of flush commands in the primary's shard since `held_until`. An AOF has all of them.
     pub calls: u64,
 }
 
 /// What is known about the flushes of the last `flush_recent_seconds`.
 #[derive(Clone, Debug, Default)]
 pub struct Flushes {
-    /// Oldest first. A flush is left out if a later one of its shard removed as many keys.
+    /// The flushes, oldest first. A flush is left out if a later flush of its shard removed as many keys.
     pub recent: Vec<Flush>,
     /// The poll that showed the beginning of a node's present AOF; missing if that is older than the polls.
     pub aof_begun_at: BTreeMap<NodeId, MonotonicTime>,

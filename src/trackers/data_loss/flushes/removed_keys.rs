@@ -16,13 +16,13 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{MIN_LOST_KEYS, is_cache, is_loss, is_most_lost};
 
-/// A fall by less than this fraction (10 means a tenth) of the keys counts as everyday expiry and deletion.
+/// A fall in the number of keys counts only from the number of keys divided by this value. For example, of 5000 keys at least 500 must be
+/// gone. A smaller fall is taken for everyday expiry and deletion.
 const SMALLEST_FALL: u64 = 10;
 
 /// Longest time between two polls in which clients would hardly delete most keys one by one.
 const SHORT_TIME: Duration = Duration::from_secs(120);
 
-/// A number of keys.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Keys {
     all: u64,
@@ -41,7 +41,7 @@ fn add_up<'a>(databases: impl Iterator<Item = &'a (u32, Keys)>) -> Keys {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct KeyspaceReading {
     at: MonotonicTime,
-    /// By the number of the database.
+    /// The keys of each database, with the number of that database.
     databases: Vec<(u32, Keys)>,
     /// Whether clients can select another database than the first.
     has_databases: bool,
@@ -89,7 +89,7 @@ impl KeyspaceReading {
     }
 }
 
-/// One step from poll to poll.
+/// What a flush would have removed if it happened in one step, which is the time from one poll to the next.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Removal {
     from: MonotonicTime,
@@ -129,7 +129,8 @@ impl Removal {
         }
     }
 
-    /// Returns this step or the `earlier` one, whichever fits a flush better: the one with the larger fall, or else with fewer keys.
+    /// Returns this step or the `earlier` one, whichever fits a flush better: the step with the larger fall. If the falls are equal, it is
+    /// the step that began with fewer keys.
     pub(super) fn or_better(self, earlier: Option<Self>) -> Self {
         let rank = |step: &Self| (step.fall, Reverse(step.keys.all));
         earlier.filter(|earlier| rank(earlier) > rank(&self)).unwrap_or(self)
@@ -143,7 +144,7 @@ impl Removal {
         (removed.all, self.is_store && is_emptied && has_lasting_keys)
     }
 
-    /// The polls before and after the fall; `None` without one.
+    /// The times of the polls before and after the fall in the number of keys; `None` if the number has not fallen.
     pub(super) fn fall_times(&self) -> Option<(MonotonicTime, MonotonicTime)> {
         (self.fall > 0).then_some((self.from, self.to))
     }

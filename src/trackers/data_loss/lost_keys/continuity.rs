@@ -13,7 +13,7 @@ use rce_cluster::shard::{count_keys_at_start, is_most_lost};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct LastReply {
-    /// The size of its AOF; `None` if it wrote none.
+    /// The size of the owner's AOF; `None` if the owner wrote no AOF.
     aof_bytes: Option<u64>,
     /// The replicas that lacked most of the owner's keys, whatever their offsets were.
     incomplete_replicas: Vec<NodeId>,

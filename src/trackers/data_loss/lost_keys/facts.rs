@@ -48,8 +48,8 @@ pub struct DataLoss {
     pub seen_at: MonotonicTime,
     /// How the keys were lost.
     pub cause: LossCause,
-    /// Whether the missing keys may be a cache. They are a loss only if the keys count that the server was allowed to evict, although
-    /// it did not need to.
+    /// Whether the missing keys may be a cache. That is so if they count as a loss only together with the keys that the server was allowed
+    /// to evict, although it did not need to evict any.
     #[doc(hidden)]
     #[serde(default)]
     pub may_be_cache: bool,
@@ -78,7 +78,7 @@ pub struct MovedLoss {
     pub old_shard: Arc<str>,
     /// Number of keys that the previous owner certainly had in the slots, counted as in [`DataLoss`].
     pub keys_before: u64,
-    /// Number of keys that the new owners had in them when the loss was seen, at most.
+    /// Number of keys that the new owners had in the slots when the loss was seen, at most.
     pub keys_after: u64,
     /// Time of the last poll that showed the keys.
     pub held_until: MonotonicTime,

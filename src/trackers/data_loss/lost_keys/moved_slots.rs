@@ -60,7 +60,7 @@ struct Holder {
 struct Move {
     /// What is lost if no key has arrived.
     loss: MovedLoss,
-    /// How many of these keys their owner was allowed to evict.
+    /// How many of the keys in `loss` their owner was allowed to evict.
     #[serde(default)]
     evictable: u64,
     /// Whether no key can have left with the slots, because their owner is down.

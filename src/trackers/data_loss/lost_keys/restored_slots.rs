@@ -1,5 +1,5 @@
-//! Decides when the keys are back that were lost in a move of slots. The totals of their owners suggest it, without what these get
-//! or give away with slots. A key count confirms it, because the owners have other slots, too.
+//! Decides when the keys are back that were lost in a move of slots. The first sign is the total number of keys of the slots' owners,
+//! without the keys that come or go with other slots. A key count must confirm that sign, because the owners have other slots, too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ const MAX_COUNT_TIME: f64 = 300.0;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OpenLoss {
     pub(super) loss: MovedLoss,
-    /// The keys in its slots, as estimated.
+    /// The estimated number of keys in the moved slots.
     keys: i64,
     /// The keys and the slots of each present owner of the moved slots, at its last reply.
     owners: BTreeMap<NodeId, (u64, SlotSet)>,

@@ -8,7 +8,6 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::impact::COMMANDS_OF_REPLICA;
 use rce_cluster::model::time::MonotonicTime;
 
-/// The counters of a node.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TrafficReading {
     pub(super) at: MonotonicTime,
@@ -17,7 +16,7 @@ pub(super) struct TrafficReading {
     commands: u64,
     exporter_commands: u64,
     replicas: usize,
-    /// Keys that were read. On a replica, only these show what clients do.
+    /// Keys that were read. On a replica, only these reads show what clients do.
     lookups: u64,
     redirects: Option<u64>,
     /// PUBLISH commands, which any node runs.
@@ -26,7 +25,6 @@ pub(super) struct TrafficReading {
     pub(super) slots: u32,
 }
 
-/// What a node did per second, between two readings.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Rates {
     pub(super) commands: f64,

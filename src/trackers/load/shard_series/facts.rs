@@ -14,16 +14,15 @@ pub const STEP_SECONDS: u64 = 15;
 /// Number of steps that are kept, the current one included.
 pub(crate) const MAX_STEPS: usize = 120;
 
-/// What is measured of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Figure {
-    /// Requests per second to all its nodes.
+    /// Requests per second to all nodes of the shard.
     Requests,
-    /// The share of these that fails.
+    /// The share of the shard's requests that fails.
     Failed,
-    /// Response time of its primary, in seconds.
+    /// Response time of the shard's primary, in seconds.
     Response,
-    /// The share of the time in which the main thread of its primary works.
+    /// The share of the time in which the main thread of the shard's primary works.
     Busy,
 }
 
@@ -97,7 +96,6 @@ impl Point {
 /// Where the points of one shard are.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Column {
-    /// The index of the shard's point in each step.
     pub(crate) index: usize,
     /// The number of the shard's first step. In earlier steps, the index may have belonged to another shard.
     pub(crate) first_step: u64,
@@ -106,11 +104,10 @@ pub(crate) struct Column {
 /// The points of all shards. Each has the highest values of the polls in its step.
 #[derive(Clone, Debug, Default)]
 pub struct ShardSeries {
-    /// By the name of the shard.
+    /// The column of each shard, by the name of the shard.
     pub(crate) columns: Arc<BTreeMap<Arc<str>, Column>>,
     /// The steps before the current one, oldest first. A step without a poll is empty.
     pub(crate) finished: Arc<VecDeque<Arc<[Point]>>>,
-    /// The number of the current step.
     pub(crate) step: u64,
     pub(crate) current: Vec<Point>,
     /// The figures of the last poll alone.

@@ -34,7 +34,7 @@ impl Counts {
         }
     }
 
-    /// Whether the counts are those of at least so many seconds. Polls start a little early or late.
+    /// Whether the counts cover at least about `seconds`. The tolerance is needed because polls start a little early or late.
     pub(super) fn covers(self, seconds: f32) -> bool {
         self.seconds >= seconds * 0.97
     }

@@ -18,7 +18,7 @@ pub(super) struct Memory {
     maxmemory: Option<u64>,
     /// What the server compares with `maxmemory`.
     counted: u64,
-    /// In the order of [`BufferKind::IN_MAXMEMORY`].
+    /// The size of each kind of buffer, in the order of [`BufferKind::IN_MAXMEMORY`].
     buffers: [u64; BufferKind::IN_MAXMEMORY.len()],
     /// The largest buffer of one client in the last eight seconds.
     largest_client: u64,

@@ -14,18 +14,18 @@ use rce_cluster::model::time::MonotonicTime;
 const MIN_KEYS: f32 = 100.0;
 /// Share of the keys that a mass eviction removes at least.
 const MIN_SHARE: f32 = 0.25;
-/// Seconds within which that share must be lost.
+/// Seconds within which `MIN_SHARE` of the keys must be lost.
 const SECONDS: f64 = 120.0;
 /// Further share of the keys that an eviction must take to count as going on.
 const MIN_FURTHER_SHARE: f32 = 0.01;
-/// The eviction is over when it has not taken [`MIN_FURTHER_SHARE`] of the keys for so many seconds.
+/// The eviction is over when it has not taken [`MIN_FURTHER_SHARE`] of the keys for this many seconds.
 const END_SECONDS: f64 = 9.7;
 /// Seconds for which a mass eviction can explain a new decrease of the hit rate.
 const RECENT_SECONDS: f64 = 600.0;
-/// Share of the earlier keys at which the shard is refilled, which ends that time early.
+/// Share of the earlier keys at which the shard counts as refilled. The mass eviction then stops being recent before `RECENT_SECONDS` have
+/// passed.
 const REFILLED: f32 = 0.9;
 
-/// The primary in one poll.
 #[derive(Clone, Copy, Debug)]
 struct EvictionSample {
     at: MonotonicTime,

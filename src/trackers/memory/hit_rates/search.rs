@@ -13,7 +13,7 @@ const MAX_SECONDS: f32 = 2400.0;
 /// Time before a decrease that shows the usual hit rate, in seconds. It is longer if the decrease has lasted longer.
 pub(super) const USUAL_SECONDS: f32 = 600.0;
 
-/// How much lower the hit rate must be than before.
+/// How much lower the hit rate must be than before, as an absolute difference: from 90 % it must fall to 85 %.
 const MIN_DECREASE: f32 = 0.05;
 /// Share by which the misses must grow, because each miss is a read of the database behind the cache. From a hit rate of 80 %, the
 /// misses must grow from 20 % to 25 % of the reads.
@@ -27,8 +27,8 @@ const MIN_DIFFERENCE: f64 = 36.0;
 /// Median of the statistic of a difference, if the reads are independent and the hit rate has not changed.
 const MEDIAN_BY_CHANCE: f64 = 0.455;
 
-/// A share and a number of seconds. Misses of additional reads count as harmful if they keep the hit rate at or below this share of
-/// the usual one for so long.
+/// A share and a number of seconds. Additional reads that miss count as harmful if they keep the hit rate at or below this share of the
+/// usual hit rate for that many seconds. For example, a usual hit rate of 90 % must stay at 60 % or less for half an hour.
 const LASTING_LOAD: (f32, f32) = (2.0 / 3.0, 1800.0);
 
 /// The steps since a moment, compared with those before it.

@@ -13,12 +13,12 @@ use rce_cluster::model::time::MonotonicTime;
 const STEP_SECONDS: f32 = 15.0;
 /// Shortest length of a step after a mass eviction, in seconds.
 const SHORT_STEP_SECONDS: f32 = 5.0;
-/// Multiple of the usual reads from which they are a burst.
+/// Factor by which the reads must exceed the usual reads to count as a burst.
 const BURST: f32 = 3.0;
 /// Number of steps that are kept.
 const MAX_STEPS: usize = 240;
 
-/// A decrease ends when the hit rate is so close to the usual one.
+/// A decrease ends when the hit rate is within this distance of the usual hit rate. For example, with a usual 90 % it ends at about 87 %.
 const MAX_REMAINING_DECREASE: f32 = 0.03;
 /// Seconds after which a lower hit rate is the usual one, if evictions no longer explain it.
 const MAX_UNEXPLAINED_SECONDS: f64 = 6.0 * 3600.0;
@@ -34,7 +34,7 @@ pub struct HitRate {
     pub evicted: Option<f64>,
     /// The share of the reads that found their key; `None` without reads.
     pub share: Option<f64>,
-    /// The number of these reads.
+    /// The number of reads on which `share` rests.
     pub reads: f32,
     /// Whether the shard was observed for long enough to show a decrease, or its end.
     pub is_measured: bool,
@@ -47,24 +47,23 @@ pub struct HitRate {
 pub struct Decrease {
     /// When the hit rate fell.
     pub since: MonotonicTime,
-    /// The hit rate before that. It does not change while the decrease lasts.
+    /// The hit rate before the decrease. This value does not change while the decrease lasts.
     pub usual: f32,
     /// The hit rate of the last minutes with reads.
     pub hit_rate: f32,
     /// The share of the keys that a mass eviction has removed when the hit rate fell, or since; `None` without a mass eviction.
     pub lost_keys: Option<f32>,
-    /// The cause of that mass eviction.
+    /// The cause of the mass eviction in `lost_keys`.
     #[serde(default)]
     pub cause: EvictionCause,
-    /// Number of reads from which the present hit rate is measured. With so many, chance changes it by only an eighth of the
-    /// decrease, and so does not end the decrease.
+    /// Number of reads from which the present hit rate is measured. With this many reads, chance changes the hit rate by only an eighth of
+    /// the decrease, and so does not end the decrease.
     min_reads: f32,
 }
 
-/// The reads of one shard.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Series {
-    /// Oldest first. During a decrease, the steps before it are left out.
+    /// The counts of each step, oldest first. During a decrease, the steps before the decrease are left out.
     #[serde(skip)]
     steps: Vec<Counts>,
     /// The step that is not complete yet.

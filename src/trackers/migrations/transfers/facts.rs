@@ -13,9 +13,9 @@ use rce_cluster::model::time::MonotonicTime;
 /// Slots that move from one node to another now.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SlotTransfer {
-    /// Node that gives them away.
+    /// Node that gives the slots away.
     pub source: NodeId,
-    /// Node that receives them.
+    /// Node that receives the slots.
     pub target: NodeId,
     /// Slots that the target has received since the transfer was first seen.
     pub moved_slots: u32,
@@ -45,7 +45,7 @@ pub struct TransferTotals {
 pub struct Reshard {
     /// Labels of the nodes that gave slots away.
     pub sources: BTreeSet<Arc<str>>,
-    /// Labels of the nodes that received them.
+    /// Labels of the nodes that received slots.
     pub targets: BTreeSet<Arc<str>>,
     /// Slots that have changed their owner.
     pub moved_slots: u64,

@@ -16,7 +16,7 @@ pub struct WritePauses {
     pub to_watch: BTreeSet<NodeId>,
     /// The owners that are paused, with the number of clients that were held up.
     pub paused: BTreeMap<NodeId, u64>,
-    /// The owners that were paused just after the previous poll, and are no longer.
+    /// The owners that were paused just after the previous poll, and whose pause has ended.
     pub ended: BTreeSet<NodeId>,
     /// The owners on which writes have stopped and more clients wait than usual, without a list that shows why.
     pub suspected: BTreeMap<NodeId, Suspicion>,
@@ -34,6 +34,6 @@ impl WritePauses {
 pub struct Suspicion {
     /// Number of clients that are blocked without a timeout.
     pub clients: u64,
-    /// Why they cannot be listed; `None` if the next poll has the list.
+    /// Why the clients cannot be listed; `None` if the next poll has the list.
     pub failure: Option<ListFailure>,
 }

@@ -22,20 +22,20 @@ const MAX_GAPS: usize = 500;
 /// A time in which some slots were not served.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Gap {
-    /// The slots.
+    /// The slots that were not served.
     pub slots: SlotSet,
-    /// Label of their owner; `None` if they had none.
+    /// Label of the owner of the slots; `None` if they had no owner.
     pub owner: Option<Arc<str>>,
-    /// The reason at its beginning.
+    /// The reason at the beginning of the gap.
     pub reason: GapReason,
-    /// Time of the first poll that showed it, or the start of a stall.
+    /// Time of the first poll that showed the gap, or the start of a stall.
     pub began_at: MonotonicTime,
-    /// Time until the first poll in which they were served again, without pauses of the exporter. A stall has its measured time.
+    /// Time until the first poll in which the slots were served again, without pauses of the exporter. A stall has its measured time.
     pub seconds: f64,
     /// The longest time for which polls in a row showed the slots as uncovered.
     #[doc(hidden)]
     pub uncovered: Duration,
-    /// Whether more than a missing reply to the exporter shows it.
+    /// Whether more than a missing reply to the exporter shows the gap.
     #[doc(hidden)]
     pub is_confirmed: bool,
     /// The seconds of the gap in which no poll has found the owner out of service, because it had recovered by the time of its reply.
@@ -130,7 +130,6 @@ impl ServiceRecord {
         }
     }
 
-    /// Adds a gap that has ended.
     pub(super) fn add_gap(&mut self, gap: Gap) {
         let gaps = Arc::make_mut(&mut self.gaps);
         gaps.push(gap);

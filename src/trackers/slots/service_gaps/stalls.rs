@@ -13,7 +13,6 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds from which a stall is a gap, unless `node_response_seconds` is higher. Common client libraries time out from then on.
 const MIN_GAP: f64 = 2.0;
 
-/// Polls in a row that an owner has missed.
 #[derive(Clone, Copy, Debug)]
 struct MissedPolls {
     since: MonotonicTime,
