@@ -39,7 +39,6 @@ pub use open_problems::OpenProblem;
 pub use text_format::Message;
 pub(crate) use worst_findings::CLEARLY_WORSE;
 
-/// The findings and alerts of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Alerts {
     #[serde(skip)]

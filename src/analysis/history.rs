@@ -56,7 +56,6 @@ pub struct History {
     event_log: Arc<EventLog>,
     /// The incidents belong to the configured cluster, whichever nodes it has.
     incidents: Incidents,
-    /// Time between polls.
     interval: Duration,
     /// Whether the polls are read from captures, so that no further poll can follow.
     is_from_captures: bool,
@@ -124,7 +123,6 @@ impl History {
         self.alerts.changes.add_to_findings(check_results, view, &self.trackers.rises);
     }
 
-    /// Sorts the findings of each check, worst first.
     pub(crate) fn sort_findings(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) {
         self.alerts.worst.sort(check_results, now);
     }
@@ -181,7 +179,6 @@ impl History {
         (alerts, former)
     }
 
-    /// Returns one problem for each firing check.
     pub(crate) fn list_problems(
         &mut self,
         check_results: &[CheckResult],
@@ -190,7 +187,6 @@ impl History {
         self.alerts.list_problems(check_results, view)
     }
 
-    /// Returns the findings of each node.
     pub(crate) fn list_node_findings(
         &mut self,
         check_results: &[CheckResult],

@@ -84,10 +84,9 @@ impl UrgentFinding<'_> {
     }
 }
 
-/// The incidents of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Incidents {
-    /// Oldest first. It includes the periods with findings whose alerts are not due yet.
+    /// The incidents, oldest first. The list includes the periods with findings whose alerts are not due yet.
     all: Vec<Arc<Incident>>,
     samples: Samples,
     last_poll: Option<MonotonicTime>,

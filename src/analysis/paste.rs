@@ -68,7 +68,6 @@ pub struct PastedText {
     pub bytes: Vec<u8>,
 }
 
-/// Why texts cannot be judged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasteError {
     /// No reply was recognised.
@@ -111,20 +110,18 @@ pub enum PasteError {
     TooManyEntries,
 }
 
-/// A reply that was judged.
 #[derive(Clone, Debug)]
 pub struct JudgedReply {
     /// The lines in which the reply stands.
     pub lines: Lines,
     /// The command or file that the reply is from.
     pub kind: ReplyKind,
-    /// The label of the node that sent it.
+    /// The label of the node that sent the reply.
     pub node: String,
     /// Whether the text shows the address of that node. Otherwise its label has `HOST` in place of a host.
     pub is_node_known: bool,
 }
 
-/// The result for pasted texts.
 #[derive(Debug)]
 pub struct PasteResult {
     /// The results of the checks. Those that the texts cannot decide are unknown.
@@ -134,11 +131,9 @@ pub struct PasteResult {
     pub is_inconclusive: bool,
     /// The faults with which servers do not load a `nodes.conf` among the texts.
     pub refusals: Vec<Refusal>,
-    /// The replies that were judged.
     pub replies: Vec<JudgedReply>,
     /// What cannot be told from these replies, in sentences.
     pub limits: Vec<String>,
-    /// The lines that were not used.
     pub skipped: Vec<Skipped>,
 }
 

@@ -104,7 +104,7 @@ pub struct PollResult {
     /// The configured owner and environment.
     #[doc(hidden)]
     pub labels: ClusterLabels,
-    /// The alerts that were due when these labels changed.
+    /// The alerts that were due when the owner or the environment changed.
     #[doc(hidden)]
     pub former_alerts: Vec<FormerAlert>,
     /// Whether the cluster is unreachable together with many others. It is set when the result is published; see

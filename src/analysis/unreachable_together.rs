@@ -25,7 +25,6 @@ const POLLS_ALONE: u32 = 3;
 /// before the other clusters are polled.
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 
-/// Follows which clusters of one exporter are unreachable.
 #[derive(Debug, Default)]
 pub struct UnreachableClusters(BTreeMap<Arc<str>, ClusterState>);
 

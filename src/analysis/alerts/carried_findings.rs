@@ -31,7 +31,7 @@ pub(crate) struct CarriedFindings {
 struct LastFinding {
     check: &'static str,
     node: NodeId,
-    /// Shared, because each save copies all alerts.
+    /// The finding is in an `Arc`, because each save of the state copies all alerts.
     finding: Arc<Finding>,
     seen_at: MonotonicTime,
     /// Whether the finding was added to the results of this poll.

@@ -18,7 +18,6 @@ pub(crate) struct ChangedLimits {
 }
 
 impl ChangedLimits {
-    /// Adds the limits of a poll.
     pub(crate) fn update(&mut self, limits: &Limits, expect: &Expect, now: MonotonicTime) {
         if self.last.as_ref().is_some_and(|last| last.0 == *limits && last.1 == *expect) {
             return;

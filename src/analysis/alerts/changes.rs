@@ -19,11 +19,10 @@ const MAX_CHANGES: usize = 3;
 const MIN_SLOWING_TIME: f32 = 0.05;
 /// The bytes per second that a node must transfer to slow anything down.
 const MIN_SLOWING_BYTES: f32 = 1e6;
-/// A finding can report several events, such as stalls. An event gets its own changes if it is more than so many seconds from the
+/// A finding can report several events, such as stalls. An event gets its own changes if it is more than this many seconds from the
 /// previous one.
 const OTHER_EVENT: f64 = 120.0;
 
-/// The changes of the open findings, by check and subject.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FindingChanges {
     #[serde(with = "rce_cluster::model::stored::pairs")]

@@ -1,4 +1,4 @@
-//! What the text of an alert tells while its problem lasts.
+//! What the text of an alert contains while its problem lasts.
 
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
@@ -25,7 +25,6 @@ const SENT_BEFORE: &str = "An earlier alert had the same steps.";
 /// The steps of a finding, and whether its text mentions the last resort.
 type Advice = Rc<(Vec<Step>, bool)>;
 
-/// What the texts of one poll are written from.
 pub(super) struct TextSources<'a> {
     pub(super) results: &'a [CheckResult],
     pub(super) view: &'a ClusterView,

@@ -32,7 +32,6 @@ use report::new_ended_alert;
 
 pub(super) use check_alerts::REPORTED_AFTER_END;
 
-/// Follows the problems of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct AlertTracker {
     checks: AlertsByCheck,
@@ -44,7 +43,6 @@ pub(super) struct AlertTracker {
     absence: Duration,
 }
 
-/// What one poll shows about one check.
 enum Outcome<'a> {
     /// The result neither starts nor ends an alert.
     Undecided,

@@ -16,7 +16,8 @@ use rce_cluster::model::formats::join_first;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult};
 
-/// Begins the text if the replies show the end, and if they do not. The templates of older versions rely on both.
+/// The first words of the text about an end: this constant if the replies show the end, and the next constant if they do not. The templates
+/// of older versions rely on both.
 const ENDED: &str = "Ended at ";
 const NOT_REPORTED: &str = "No longer reported since ";
 
@@ -26,13 +27,12 @@ const RECORD: &str = "Record of the incident: ";
 /// The most nodes that a sentence names.
 const MAX_NAMED: usize = 2;
 
-/// Which record an alert belongs to.
 #[derive(Clone, Copy)]
 pub(crate) struct RecordQuery<'a> {
-    /// Its id, if it was found before.
+    /// The id of the record, if the record was found before.
     pub(crate) id: Option<u64>,
     pub(crate) check: &'a str,
-    /// Empty if the problem was in no single shard.
+    /// The shard of the problem; empty if the problem was in no single shard.
     pub(crate) shard: &'a str,
     pub(crate) last_seen: MonotonicTime,
 }
@@ -45,7 +45,6 @@ pub(crate) struct IncidentReference {
     pub(crate) has_remaining_steps: bool,
 }
 
-/// What an alert has reported.
 #[derive(Clone, Debug)]
 pub(super) struct Problem {
     check: &'static Check,
@@ -53,12 +52,12 @@ pub(super) struct Problem {
     subject: Subject,
     shard: String,
     nodes: Vec<NodeId>,
-    /// The largest group that it was a part of. A group shrinks while its nodes return.
+    /// The largest group that the problem was a part of. A group shrinks while its nodes return.
     group: Option<Arc<NodeGroup>>,
     last_seen: MonotonicTime,
-    /// The first poll since then that did not show it.
+    /// The first poll that did not show the problem after it was last seen.
     ended_at: Option<MonotonicTime>,
-    /// Whether the replies have shown that end. A node that falls silent later does not put it in doubt.
+    /// Whether the replies have shown the end of the problem. A node that falls silent later does not put it in doubt.
     is_end_seen: bool,
     /// The other problems that the text names, and when they were found open.
     others: Option<(String, MonotonicTime)>,
@@ -82,7 +81,8 @@ impl Problem {
         }
     }
 
-    /// Adds a poll that shows it. It keeps its title, because the last polls show only what is left during a repair.
+    /// Adds a poll that shows the problem. The problem keeps its title, because during a repair the last polls show only what is left of
+    /// it.
     pub(super) fn follow(&mut self, finding: &Finding, view: &ClusterView) {
         let group =
             [finding.group.clone(), self.group.take()].into_iter().flatten().max_by_key(|it| it.nodes.len());
@@ -98,7 +98,7 @@ impl Problem {
         self.record = None;
     }
 
-    /// Adds a poll that does not show it, and returns the time since it was last seen.
+    /// Adds a poll that does not show the problem, and returns the time since the problem was last seen.
     pub(super) fn add_poll_without(&mut self, now: MonotonicTime) -> Duration {
         self.ended_at.get_or_insert(now);
         now.duration_since(self.last_seen)

@@ -27,18 +27,15 @@ const RETURN_TIME: Duration = Duration::from_secs(60);
 /// The number of the first poll that can have a rate.
 const FIRST_POLL_WITH_RATES: u32 = 2;
 
-/// The recent findings about fluctuating values.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FluctuatingFindings {
     /// The problems by the code of their check, and by their subject.
     problems: BTreeMap<&'static str, BTreeMap<String, FluctuatingProblem>>,
     /// The checks that have had a known result.
     judged: BTreeSet<&'static str>,
-    /// The number of polls so far.
     polls: u32,
 }
 
-/// What the recent polls have shown of one check and subject.
 #[derive(Clone, Debug, Default)]
 struct FluctuatingProblem {
     /// The finding of the last poll that has shown the problem.
@@ -53,7 +50,6 @@ struct FluctuatingProblem {
     has_returned: bool,
 }
 
-/// Polls in a row that have shown a problem.
 #[derive(Clone, Copy, Debug)]
 struct PollStreak {
     since: MonotonicTime,

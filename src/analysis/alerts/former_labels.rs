@@ -16,10 +16,8 @@ pub struct FormerAlert {
     ended_at: MonotonicTime,
 }
 
-/// Follows the labels of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct FormerLabels {
-    /// The labels of the last poll.
     current: ClusterLabels,
     #[serde(skip)]
     ended: Vec<FormerAlert>,

@@ -8,14 +8,15 @@ use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult, POLL_JITTER};
 
-/// How long a P1 problem with interruptions must have been there in [`PAGE_WINDOW`].
+/// How long a P1 problem with interruptions must have been there in [`PAGE_WINDOW`]. For example, a problem that polls show for 20 s of
+/// every minute never lasts for a hold of 30 s, but reaches this total in its ninth minute.
 const PAGE_TOTAL: Duration = Duration::from_secs(180);
 
 /// The time in which interrupted P1 problems add up, unless twice the hold is longer.
 const PAGE_WINDOW: Duration = Duration::from_secs(600);
 
-/// For how long a P2 or P3 problem may be interrupted in total before its hold starts again. If the hold is longer than
-/// [`SHORT_HOLD`], the hold itself is that limit.
+/// For how long a P2 or P3 problem may be interrupted in total before its hold starts again. If the hold is longer than [`SHORT_HOLD`], the
+/// hold itself is that limit. For example, a hold of 2 minutes must be filled within 3 minutes, and a hold of 10 minutes within 20 minutes.
 const SHORT_INTERRUPTION: Duration = Duration::from_secs(60);
 
 /// The longest hold to which [`SHORT_INTERRUPTION`] applies.
@@ -27,7 +28,6 @@ pub(super) const MAX_GAP: Duration = Duration::from_secs(180);
 /// The longest time for which a problem counts as brief. It is longer than nodes need to recover once a problem is repaired.
 const MOMENT: Duration = Duration::from_secs(10);
 
-/// How long a problem must last.
 #[derive(Clone, Copy)]
 pub(super) struct Hold {
     pub(super) time: Duration,
@@ -46,7 +46,6 @@ impl Hold {
     }
 }
 
-/// When a problem was there.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ProblemTimes {
     /// The periods in which the problem was there, oldest first. Each has the times of its first and its last poll.
@@ -66,8 +65,9 @@ impl ProblemTimes {
 
     /// Adds a poll with a known result, and forgets what is too old to count.
     ///
-    /// `step` is the usual time from one poll to the next. If two polls that show the problem are further apart, the time between
-    /// them counts for at most half of the hold, or for `step` if that is longer.
+    /// `step` is the usual time from one poll to the next. If two polls that show the problem are further apart, the time between them
+    /// counts for at most half of the hold, or for `step` if that is longer. For example, with a hold of 60 s and a step of 5 s, two polls
+    /// that are 100 s apart count as 30 s.
     pub(super) fn add_poll(&mut self, hold: Hold, is_there: bool, now: MonotonicTime, step: Duration) {
         if is_there {
             if self.is_there
@@ -96,7 +96,6 @@ impl ProblemTimes {
         }
     }
 
-    /// Adds a poll with an unknown result.
     pub(super) fn add_unknown(&mut self, now: MonotonicTime) {
         self.is_there &= self.last_seen().is_some_and(|seen| now.duration_since(seen) <= MAX_GAP);
     }
@@ -134,7 +133,8 @@ impl ProblemTimes {
             && self.spans.iter().all(|(start, end)| end.duration_since(*start) + POLL_JITTER < limit)
     }
 
-    /// Whether the problem is there, and has been for long enough.
+    /// Whether the problem is there, and has lasted for its hold: without an interruption, or in total within a window. For a check that is
+    /// P1 by default, the total must also reach `PAGE_TOTAL`.
     pub(super) fn have_lasted(&self, hold: Hold) -> bool {
         if !self.is_there {
             return false;

@@ -13,17 +13,16 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Causes;
 use rce_diagnosis::checks::CheckResult;
 
-/// The most rows with a headline of their own, which makes a new series whenever it changes. Beyond them, a node has only its most
+/// The most rows with a headline of their own, which makes a new series whenever it changes. Beyond this limit, a node has only its most
 /// urgent finding, with the summary of the check.
 const MAX_HEADLINES: usize = 200;
 
-/// A check that fires for a node.
 #[derive(Clone, Debug)]
 pub struct NodeFinding {
     pub node: Arc<str>,
     pub check: &'static str,
     pub severity: Severity,
-    /// 1 for the most urgent finding of the node.
+    /// The rank of the finding among those of its node: 1 for the most urgent.
     pub position: usize,
     pub since: MonotonicTime,
     pub headline: Arc<str>,
@@ -49,8 +48,8 @@ struct OpenFinding<'a> {
 }
 
 impl OpenFinding<'_> {
-    /// Whether a node needs no row for this finding if it has a row for `other`. That is so for the same check, and for the same
-    /// headline, which a check with a lower limit has.
+    /// Whether a node needs no row for this finding if it has a row for `other`. That is so if both findings are of the same check, or have
+    /// the same headline. Two checks of one value with different limits have the same headline.
     fn is_covered_by(&self, other: &Self) -> bool {
         self.result.check.is(other.result.check) || self.finding.headline == other.finding.headline
     }

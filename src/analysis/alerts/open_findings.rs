@@ -14,7 +14,6 @@ use rce_diagnosis::checks::{CheckResult, find_check};
 /// Polls that checks need after a start until they find all that they found before.
 const POLLS_TO_CONFIRM: u32 = 3;
 
-/// A finding as it was when it was first seen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct TrackedFinding {
     since: MonotonicTime,
@@ -82,7 +81,6 @@ impl FindingTracker {
         self.polls_to_confirm > 0
     }
 
-    /// Prepares stored findings for the first polls of a new process.
     pub(super) fn resume(&mut self) {
         self.polls_to_confirm = POLLS_TO_CONFIRM;
     }

@@ -25,14 +25,14 @@ pub struct OpenProblem {
     pub severity: Severity,
     /// Sorts the problems: `01` is the first cause, and `01.02` is its second consequence.
     pub position: String,
-    /// Empty unless the finding concerns exactly one node.
+    /// The label of the node; empty unless the finding concerns exactly one node.
     pub node: Arc<str>,
     /// The beginning of the oldest finding of the check.
     pub since: MonotonicTime,
     pub message: Arc<Message>,
 }
 
-/// The last text of each check. It stays after its finding, so that a flapping problem makes few series.
+/// The last text of each check. A text is kept after its finding has closed, so that a flapping problem makes few series.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ProblemTexts(BTreeMap<&'static str, ProblemText>);
 

@@ -1,4 +1,4 @@
-//! Remembers the nodes whose failure an alert has told. The failover after that failure is no news, so it gets no alert.
+//! Remembers the nodes whose failure an alert has reported. The failover after that failure is expected, so it gets no alert.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,7 +10,6 @@ use rce_cluster::model::finding::Finding;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::CheckResult;
 
-/// The failed nodes of one cluster, by their labels.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ReportedNodes {
     /// The time up to which an alert has covered the failure of each node.
@@ -41,7 +40,7 @@ impl ReportedNodes {
         }
     }
 
-    /// Whether a finding only follows from a failure that another alert has told, or may be about to tell.
+    /// Whether a finding only follows from a failure that another alert has reported, or may be about to report.
     pub(super) fn covers(&self, finding: &Finding) -> bool {
         let Some((label, at)) = &finding.after_failure else { return false };
         self.failed.contains(label) || self.told_until.get(label).is_some_and(|until| at <= until)

@@ -1,4 +1,4 @@
-//! When the text of an alert changes. It is a label in Prometheus, where each change makes a new series, so it changes rarely.
+//! When the text of an alert changes. The text is a label in Prometheus, where each change makes a new series, so it changes rarely.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,18 +25,16 @@ const MIN_TIME_AFTER_END: Duration = Duration::from_secs(15);
 /// How long an alert stays due with the text about its end. A scrape and an evaluation once a minute then see it.
 const TIME_WITH_END: Duration = Duration::from_secs(62);
 
-/// The text of an alert.
 #[derive(Clone, Debug)]
 pub(super) struct AlertText {
     /// The text while the problem lasts; `None` if its steps have become unsafe.
     alarm: Option<Arc<Message>>,
-    /// What a new text is compared with.
+    /// The parts of the present text, with which a new text is compared.
     parts: Parts,
     guard: Option<(&'static str, &'static str)>,
     is_told: bool,
     /// Whether the steps are those of another finding.
     has_steps_of_cause: bool,
-    /// When the parts were written.
     written_at: MonotonicTime,
     /// When the text was last compared with a new one, whether it changed or not.
     renewed_at: MonotonicTime,

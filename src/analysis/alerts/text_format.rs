@@ -220,7 +220,7 @@ fn is_step_mark(before: &str, after: &str) -> bool {
     words.ends_with(mark) || words.ends_with(&mark.to_uppercase())
 }
 
-/// Joins the first steps that fit into so many bytes. Also returns their number.
+/// Joins the first steps that fit into `room` bytes. Also returns their number.
 fn take_steps(steps: &[String], room: usize) -> (String, usize) {
     let mut text = String::new();
     for (count, step) in steps.iter().enumerate() {
@@ -238,7 +238,8 @@ fn measure(text: &str) -> usize {
     text.len() + memchr::memchr3_iter(b'"', b'\\', b'\n', text.as_bytes()).count()
 }
 
-/// Cuts a summary to so many bytes, after a sentence. A longer first sentence is cut after a word, so that no address turns into another one.
+/// Cuts a summary to `limit` bytes, after a sentence. A longer first sentence is cut after a word, so that no address turns into another
+/// one.
 fn shorten(summary: &str, limit: usize) -> String {
     const CUT: &str = "…";
     if measure(summary) <= limit {

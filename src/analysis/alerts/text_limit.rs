@@ -20,7 +20,6 @@ struct TextRank {
     is_not_worst: bool,
     /// The first alert of every check comes before the second alert of any check.
     position_in_check: usize,
-    /// The position in the list of all alerts.
     index: usize,
 }
 

@@ -13,7 +13,8 @@ const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
 /// How much longer a cause stays due than the alerts that it explains.
 pub(super) const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
 
-/// How long an alert stays due after its problem.
+/// Returns how long an alert of this check stays due after its problem has ended. For example, if a symptom stays due for 60 s, its cause
+/// stays for at least 90 s, and the cause of that cause for at least 120 s.
 pub(super) fn time_after_end(check: &Check) -> Duration {
     static BY_CODE: LazyLock<BTreeMap<&str, Duration>> =
         LazyLock::new(|| CHECKS.into_iter().map(|check| (check.code, compute_time(check))).collect());

@@ -22,7 +22,7 @@ pub(crate) struct WorstFindings(BTreeMap<&'static str, Worst>);
 
 #[derive(Clone, Debug)]
 struct Worst {
-    /// The key of its subject.
+    /// The key of the worst finding's subject.
     subject: String,
     /// When this finding replaced a worst finding that was still open.
     replaced_at: Option<MonotonicTime>,

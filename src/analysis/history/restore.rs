@@ -24,7 +24,6 @@ use rce_trackers::SHORT_ABSENCE;
 /// Age above which only the events of a state are used.
 const MAX_AGE: Duration = Duration::from_secs(86_400);
 
-/// What is left to do with a state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RestoreProgress {
     /// Whether the last view only lists the members of the state.

@@ -28,11 +28,9 @@ const VERSION: u64 = 1;
 /// What a later process needs of the history of one cluster. It contains no secrets, and no names of keys or clients.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SavedState {
-    /// Time of the last poll.
     pub(super) polled_at: MonotonicTime,
     /// Microseconds by which the wall clock was ahead of the times in this state.
     pub(super) wall_clock_ahead: i64,
-    /// The configured seeds.
     pub(super) seeds: Vec<Target>,
     /// The members in the last poll, without their replies.
     pub(super) members: Vec<Member>,
@@ -169,8 +167,8 @@ impl SavedState {
         Self::from_shifted_text(file.state, -i64::try_from(by.as_micros()).unwrap_or(i64::MAX))
     }
 
-    /// Reads a state with so many microseconds added to its times. It goes through text again, because serde would compile all its types
-    /// a second time for a `Json` value.
+    /// Reads a state with `micros` microseconds added to its times. The state goes through text again, because serde would compile all its
+    /// types a second time for a `Json` value.
     fn from_shifted_text(state: &RawValue, micros: i64) -> serde_json::Result<Self> {
         let mut json: Json = serde_json::from_str(state.get())?;
         shift_times(&mut json, micros);

@@ -1,4 +1,4 @@
-//! The share of failing requests during an incident. The longer it lasts, the more time each point stands for.
+//! The share of failing requests during an incident. The longer the incident lasts, the more time each point stands for.
 
 use std::time::Duration;
 
@@ -9,7 +9,6 @@ use rce_trackers::MAX_POLL_INTERVALS;
 
 const MAX_POINTS: usize = 120;
 
-/// Points of equal length.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Chart {
     pub start: MonotonicTime,
@@ -25,12 +24,11 @@ impl Chart {
         Self { start, step: interval.max(Duration::from_secs(1)), points: Vec::new(), until: start }
     }
 
-    /// The end of the last point.
     pub fn end(&self) -> MonotonicTime {
         self.start.plus(self.step * self.points.len() as u32)
     }
 
-    /// Adds the share of a poll. Polls start early or late, so it also fills a point that the previous poll has left empty.
+    /// Adds the share of a poll. Polls start early or late, so the share also fills a point that the previous poll has left empty.
     pub(super) fn add(&mut self, at: MonotonicTime, share: Option<f64>, interval: Duration) {
         while self.find_index(at) >= MAX_POINTS {
             let pairs = self.points.chunks(2);
@@ -67,7 +65,6 @@ impl Chart {
         }
     }
 
-    /// Removes the points that begin after a time.
     pub(super) fn cut_after(&mut self, at: MonotonicTime) {
         self.points.truncate(self.find_index(at).saturating_add(1));
     }

@@ -19,7 +19,6 @@ const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
 /// Number of shards beyond which findings count as being in all of them.
 const MAX_SHARDS: usize = 16;
 
-/// The findings of one check in an incident.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct CheckPart {
     pub(super) severity: Severity,
@@ -27,12 +26,12 @@ pub(super) struct CheckPart {
     pub(super) seen: Period,
     /// Since when each of the present findings has been open. All findings that a check opens in one poll belong to one incident.
     pub(super) open: Vec<MonotonicTime>,
-    /// The shards of its findings. An empty name stands for all of them.
+    /// The shards of the check's findings. An empty name stands for all shards.
     #[serde(default)]
     shards: BTreeSet<Box<str>>,
     /// Whether the timeline has a line for the present findings.
     is_listed: bool,
-    /// Whether the timeline has a line for their alert.
+    /// Whether the timeline has a line for the alert of the present findings.
     pub(super) is_alert_listed: bool,
 }
 

@@ -8,7 +8,7 @@ use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::{self, EffectKind, MarkedStep, StepEffect};
 
-/// Bytes of the commands of one step.
+/// The most bytes that the commands of one step may take.
 const MAX_COMMAND_BYTES: usize = 10_000;
 
 /// A step that may still help after its finding has ended.
@@ -16,9 +16,9 @@ const MAX_COMMAND_BYTES: usize = 10_000;
 pub struct FollowUp {
     /// The code of the check whose finding had the step.
     pub check: Box<str>,
-    /// Since when that finding was open.
+    /// Since when the finding of the step was open.
     pub(super) since: MonotonicTime,
-    /// The last poll in which it was read.
+    /// The last poll in which the step was read.
     pub at: MonotonicTime,
     /// Whether no open finding has the step any more.
     pub(super) is_due: bool,
@@ -28,7 +28,7 @@ pub struct FollowUp {
     pub commands: Vec<Box<str>>,
     #[serde(default)]
     pub(crate) effect: StepEffect,
-    /// Whether the servers show that it is done, or that nothing is left to do.
+    /// Whether the servers show that the step is done, or that nothing is left to do.
     #[serde(default)]
     pub is_done: bool,
 }

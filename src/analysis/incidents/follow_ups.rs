@@ -25,10 +25,10 @@ const RENEWAL_TIME: Duration = Duration::from_secs(15);
 /// findings itself, and their steps would name files that nobody has saved.
 const MIN_TIME_SHOWN: Duration = Duration::from_secs(12);
 
-/// Time after its finding in which a step can turn out not to be done. Settings are read only once a minute.
+/// Time after the end of a finding in which one of its steps can turn out not to be done. Settings are read only once a minute.
 const TIME_TO_SETTLE: Duration = Duration::from_secs(150);
 
-/// Time after its finding for which the status page has a step. The record keeps it.
+/// Time after its finding for which the status page has a step. The record keeps the step for longer.
 const TIME_ON_PAGE: Duration = Duration::from_secs(86_400);
 
 /// The steps of one incident, oldest first.
@@ -133,7 +133,8 @@ impl FollowUps {
         for (step, losers) in Arc::make_mut(&mut self.preparations) {
             step.is_due = !losers.iter().any(|id| is_claimant(*id, view));
         }
-        // A rejoin becomes due with its own finding, even if another finding has it, too. That keeps it before its restore.
+        // A step that lets a node rejoin becomes due when its own finding ends, even if another finding has the same step. That keeps the
+        // rejoin before the restore that belongs to it.
         for step in Arc::make_mut(&mut self.steps) {
             let is_shared = step.effect.kind == EffectKind::Release;
             step.is_due =

@@ -29,7 +29,6 @@ const RATE_SECONDS: f64 = 15.0;
 /// Number of unobserved times that are kept.
 const MAX_UNOBSERVED: usize = 10;
 
-/// A time with its beginning and its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Period {
     pub from: MonotonicTime,
@@ -49,7 +48,6 @@ pub(crate) struct Peak {
     pub(crate) is_estimated: bool,
 }
 
-/// What an incident has cost clients so far.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Harm {
     /// From the first failure to the last. Slots without service count, also if no application uses them.
@@ -130,7 +128,6 @@ impl Harm {
         last.share_of_requests().unwrap_or_else(|| last.share_of_slots())
     }
 
-    /// Adds whether requests may have timed out in a poll.
     pub(super) fn add_timeouts(&mut self, timeouts: Timeouts) {
         self.may_have_timeouts |= timeouts.are_possible;
         self.requests.has_unlimited_timeouts |= timeouts.are_unlimited;
@@ -141,7 +138,6 @@ impl Harm {
         self.last = Some((at, ClientFailures::default()));
     }
 
-    /// The time of the last sample.
     pub(super) fn last_at(&self) -> Option<MonotonicTime> {
         self.last.map(|(at, _)| at)
     }
@@ -330,7 +326,7 @@ impl Harm {
     }
 }
 
-/// The limits of a rate that a single poll has shown: two standard deviations of its count.
+/// Returns the limits of a rate that a single poll has shown: two standard deviations of its count below and above the rate.
 fn limit_by_chance(rate: f64, interval: Duration) -> Limited {
     let chance = 2.0 * compute_deviation(rate, interval.as_secs_f64());
     Limited { least: (rate - chance).max(0.0), likely: rate, most: rate + chance }

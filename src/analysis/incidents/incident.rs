@@ -20,7 +20,7 @@ use rce_trackers::MAX_POLL_INTERVALS;
 
 /// How long after the last finding of an incident a new finding still belongs to it, if the incident has had an alert.
 const RELAPSE: Duration = Duration::from_secs(300);
-/// The same time for an incident that has had no alert.
+/// Replaces `RELAPSE` for an incident that has had no alert.
 const RELAPSE_BEFORE_ALERT: Duration = Duration::from_secs(60);
 
 /// How long before the first finding the changes are listed.
@@ -33,7 +33,8 @@ pub(super) const MAX_CHANGES: usize = 15;
 pub(super) const MAX_EVENTS: usize = 60;
 const MAX_ABSENCES: usize = 10;
 
-/// Seconds of harm from which an incident is recorded without an alert. It stands for 15, because polls start slightly early or late.
+/// Seconds of harm from which an incident is recorded without an alert. The limit is meant as 15 s, and is a little lower because polls
+/// start slightly early or late.
 const MIN_HARM_SECONDS: f64 = 14.5;
 
 /// The most urgent finding at the worst moment.
@@ -50,7 +51,6 @@ pub struct WorstMoment {
     pub(super) severity: Option<Severity>,
 }
 
-/// The cause of an incident.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Title {
     pub(super) text: Box<str>,
@@ -60,13 +60,12 @@ pub(super) struct Title {
     pub(super) extent: TitleExtent,
 }
 
-/// The findings that a title stands for.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TitleExtent {
     pub(super) check: &'static str,
-    /// The number of findings besides the one that it names.
+    /// The number of findings besides the finding that the title names.
     pub(super) others: usize,
-    /// The magnitude of the finding that it names.
+    /// The magnitude of the finding that the title names.
     pub(super) magnitude: f64,
 }
 
@@ -81,9 +80,9 @@ pub struct FirstAlert {
 /// A period in which a cluster had P1 or P2 findings.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Incident {
-    /// The Unix time of its start, unless another incident has that number.
+    /// The Unix time of the incident's start, unless another incident has that number.
     pub id: u64,
-    /// The highest priority of its alerts, or of its findings until an alert is due.
+    /// The highest priority of the incident's alerts, or of its findings until an alert is due.
     pub severity: Severity,
     pub started_at: MonotonicTime,
     /// The last poll that showed a finding.
@@ -126,7 +125,7 @@ pub struct Incident {
     pub absences: Vec<Period>,
     /// Whether it is too late for a relapse, so that the record no longer changes.
     pub(super) is_final: bool,
-    /// The rank of its most urgent finding now.
+    /// The rank of the incident's most urgent finding now.
     pub(super) rank: Option<(Severity, bool)>,
     pub(super) parts: BTreeMap<Box<str>, CheckPart>,
     /// The first poll in which no node replied, and the harm before it, until nodes reply again.
@@ -136,7 +135,6 @@ pub struct Incident {
 }
 
 impl Incident {
-    /// Creates an incident that begins with this finding.
     pub(super) fn new(
         id: u64,
         first: &UrgentFinding<'_>,
@@ -203,7 +201,7 @@ impl Incident {
         part.add(urgent, poll.view);
     }
 
-    /// Follows its own findings among those of a poll, with their alerts.
+    /// Follows the incident's own findings among those of a poll, with their alerts.
     pub(super) fn follow_findings(
         &mut self,
         findings: &[UrgentFinding<'_>],
@@ -329,7 +327,7 @@ impl Incident {
         }
     }
 
-    /// Whether people get its record: one of its alerts became due, or its harm has lasted.
+    /// Whether the incident is shown as a record: one of its alerts became due, or its harm has lasted.
     pub(super) fn is_recorded(&self) -> bool {
         self.first_alert.is_some() || self.harm.count_serious_seconds() >= MIN_HARM_SECONDS
     }

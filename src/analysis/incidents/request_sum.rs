@@ -25,7 +25,6 @@ impl Basis {
     }
 }
 
-/// The number of failed requests.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct RequestSum {
     pub least: f64,
@@ -55,7 +54,7 @@ pub struct RequestSum {
 }
 
 impl RequestSum {
-    /// The number; `None` if it may be wrong by more than a fifth.
+    /// The number of failed requests; `None` if that number may be wrong by more than a fifth.
     pub(crate) fn count(&self) -> Option<f64> {
         let is_close =
             self.likely <= self.least * (1.0 + MAX_ERROR) && self.likely >= self.most()? * (1.0 - MAX_ERROR);
@@ -72,7 +71,7 @@ impl RequestSum {
         self.is_incomplete || self.likely >= 1.0 || self.counted >= 1.0
     }
 
-    /// The limits of the part that no server has counted.
+    /// The lower and the upper limit of the failed requests that no server has counted.
     pub fn limit_estimate(&self) -> (f64, Option<f64>) {
         let least = self.least - self.counted + self.repeats;
         (least.max(0.0), self.most().map(|most| (most - self.counted).max(0.0)))
@@ -103,8 +102,9 @@ impl RequestSum {
         self.most += before.most.max(after.most) * seconds;
     }
 
-    /// Widens the limits, because applications may have sent `difference` more commands than were assumed, or fewer if it is
-    /// negative. This replaces an earlier widening since the last failures, because the load can be unusual while clients return.
+    /// Widens the limits, because applications may have sent `difference` more commands than were assumed, or fewer if it is negative. For
+    /// example, a difference of 1000 adds 1000 to the upper limit and 500 to the likely number. A call replaces an earlier widening since
+    /// the last failures, because the load can be unusual while clients return.
     pub(super) fn widen(&mut self, difference: f64) {
         let [least, likely, most] = self.widening.take().unwrap_or_default();
         let plain = [self.least - least, self.likely - likely, self.most - most];

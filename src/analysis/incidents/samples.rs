@@ -16,13 +16,12 @@ pub(super) const LOOKBACK: Duration = Duration::from_secs(45);
 /// Number of samples that are kept beyond the recent ones, because they have failures or are next to such a sample.
 const MAX_OLDER: usize = 120;
 
-/// The failures in one poll.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Sample {
     pub(super) at: MonotonicTime,
     /// The failures; `None` if the poll shows nothing about them.
     pub(super) failures: Option<ClientFailures>,
-    /// Whether an incident has counted them.
+    /// Whether an incident has counted the failures.
     pub(super) is_taken: bool,
     /// Whether the samples before this one were removed because they had no failures.
     #[serde(default)]

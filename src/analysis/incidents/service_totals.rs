@@ -45,7 +45,6 @@ struct SilentPoll {
     failures: ClientFailures,
 }
 
-/// The totals since the exporter started, and the time that waits for its proof.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ServiceTotals {
     pub(super) proven: SlotSeconds,

@@ -13,7 +13,6 @@ use rce_cluster::model::time::MonotonicTime;
 /// Number of bytes of a text that are kept.
 const MAX_TEXT_BYTES: usize = 400;
 
-/// One line.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Entry {
     pub at: MonotonicTime,
@@ -40,7 +39,6 @@ impl Entry {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Timeline {
     pub entries: Arc<Vec<Entry>>,
-    /// Number of lines that were left out.
     pub omitted: u64,
 }
 
@@ -67,7 +65,6 @@ impl Timeline {
         entries.split_off(entries.partition_point(|entry| entry.at < since))
     }
 
-    /// Removes the lines of one kind from a time on.
     pub(super) fn remove_since(&mut self, since: MonotonicTime, kind: &str) {
         Arc::make_mut(&mut self.entries).retain(|entry| entry.at < since || &*entry.kind != kind);
     }

@@ -18,18 +18,17 @@ const MAX_START_TIME: Duration = Duration::from_secs(60);
 /// Polls in a row in which no node could be reached.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Unreached {
-    /// The time that these polls stand for.
+    /// The time that the polls without a reply stand for.
     period: Period,
     first_poll: MonotonicTime,
     last_blind_poll: Option<MonotonicTime>,
     had_slots: bool,
 }
 
-/// A time in which no node ran.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TotalOutage {
     pub(super) period: Period,
-    /// Whether some of its polls showed nothing about the service.
+    /// Whether some polls of the outage showed nothing about the service.
     pub(super) was_blind: bool,
 }
 

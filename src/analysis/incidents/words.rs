@@ -43,7 +43,7 @@ impl Incident {
         if date == first_date { time } else { format!("{date} {time}") }
     }
 
-    /// `03:14:58 to 03:17:10 UTC`.
+    /// Describes a period, as in `03:14:58 to 03:17:10 UTC`.
     pub fn describe_period(&self, period: Period, clock: WallClock) -> String {
         format!(
             "{} to {} UTC",
@@ -117,7 +117,7 @@ impl Incident {
         }
     }
 
-    /// `about 16,000 requests`, or the limits of that number; `None` if nothing is known about it.
+    /// Describes the failed requests as `about 16,000 requests`, or by the limits of that number; `None` if nothing is known about them.
     pub fn describe_failed_requests(&self) -> Option<String> {
         let sum = &self.harm.requests;
         let count_requests =

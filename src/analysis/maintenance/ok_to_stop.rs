@@ -27,7 +27,7 @@ use rce_diagnosis::checks::settings::{find_handover_risks, find_long_sync_delay}
 pub enum Answer {
     /// The nodes may be stopped.
     Yes,
-    /// Stopping them would do harm.
+    /// Stopping the nodes would do harm.
     No,
     /// Too little is known of the cluster.
     CannotTell,
@@ -60,7 +60,7 @@ pub struct Handover {
     pub from: Arc<str>,
     /// Label of the replica.
     pub to: Arc<str>,
-    /// The shell command that starts it.
+    /// The shell command that starts the handover.
     pub command: String,
     /// The shell command that waits until the primary is a replica, and fails if it does not become one. One handover must
     /// end before the next begins: their elections would disturb each other.
@@ -74,13 +74,13 @@ pub struct Handover {
 pub struct StopAnswer {
     /// Labels of the nodes.
     pub nodes: Vec<Arc<str>>,
-    /// Why they must not be stopped.
+    /// Why the nodes must not be stopped.
     pub reasons: Vec<Reason>,
     /// What is not known, in one sentence each.
     pub unknown: Vec<String>,
-    /// What could go wrong while they are stopped. No reason against it.
+    /// What could go wrong while the nodes are stopped. A risk is no reason against stopping them.
     pub risks: Vec<Reason>,
-    /// Handovers after which they may be stopped. Empty if there are none, or none is needed.
+    /// Handovers after which the nodes may be stopped. Empty if there are none, or none is needed.
     pub handovers: Vec<Handover>,
 }
 
@@ -218,7 +218,6 @@ impl<'a> StopSimulation<'a> {
         risks.into_iter().map(|content| Reason { code: "nodes_differ", content }).collect()
     }
 
-    /// The member with this index.
     pub(super) fn member(&self, index: usize) -> &'a Member {
         &self.context.view.members[index]
     }
@@ -243,7 +242,6 @@ impl<'a> StopSimulation<'a> {
         self.shards.of_member(member).map(|shard| shard.primary)
     }
 
-    /// The poll that the simulation begins with.
     pub(super) fn context(&self) -> &Context<'a> {
         &self.context
     }

@@ -12,7 +12,7 @@ use crate::poll_result::PollResult;
 use rce_cluster::model::cluster_view::{Member, explain_missing_cluster};
 use rce_cluster::model::server_version::ServerVersion;
 
-/// A step of a plan. It may begin when all commands of the previous one have ended that wait for something.
+/// A step of a plan. A step may begin when all waiting commands of the previous step have ended.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RestartStep {
     /// Restart these nodes, all at the same time or one after the other.

@@ -10,7 +10,6 @@ use rce_cluster::model::slots::SlotSet;
 pub(super) struct ShardRoles {
     /// Owner of the slots.
     pub(super) primary: usize,
-    /// The replicas of the primary.
     pub(super) replicas: Vec<usize>,
     /// The slots; none if the primary was just added, or has lost them in a failover.
     pub(super) slots: SlotSet,
@@ -25,7 +24,6 @@ impl ShardRoles {
     }
 }
 
-/// All shards of a cluster.
 #[derive(Clone, Debug)]
 pub(super) struct Shards {
     shards: Vec<ShardRoles>,
@@ -34,7 +32,6 @@ pub(super) struct Shards {
 }
 
 impl Shards {
-    /// The shards as the nodes report them.
     pub(super) fn from_view(view: &ClusterView) -> Self {
         let mut by_member = vec![None; view.members.len()];
         let mut shards = Vec::new();
@@ -56,18 +53,15 @@ impl Shards {
         Self { shards, by_member }
     }
 
-    /// The shard of a member.
     pub(super) fn of_member(&self, member: usize) -> Option<&ShardRoles> {
         self.shards.get(self.by_member[member]?)
     }
 
-    /// The shards of these members, each once.
     pub(super) fn of_members(&self, members: &[usize]) -> Vec<ShardRoles> {
         let indices: BTreeSet<usize> = members.iter().filter_map(|member| self.by_member[*member]).collect();
         indices.into_iter().map(|index| self.shards[index].clone()).collect()
     }
 
-    /// Promotes a replica in its shard.
     pub(super) fn promote(&mut self, replica: usize) {
         if let Some(shard) = self.by_member[replica] {
             self.shards[shard].promote(replica);

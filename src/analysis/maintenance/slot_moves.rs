@@ -122,14 +122,14 @@ pub struct NodeLoad {
     pub id: NodeId,
     /// The label of the primary.
     pub label: Arc<str>,
-    /// Load of each of its slots.
+    /// Load of each of the primary's slots.
     pub slots: BTreeMap<u16, Load>,
-    /// How much data it can take.
+    /// How much data the primary can take.
     pub memory: FreeMemory,
 }
 
 impl NodeLoad {
-    /// Load of all its slots together.
+    /// Load of all of the primary's slots together.
     pub fn total(&self) -> Load {
         self.slots.values().copied().sum()
     }
@@ -138,11 +138,11 @@ impl NodeLoad {
 /// Slots that move from one node to another.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Move {
-    /// Index of the node that gives them away.
+    /// Index of the node that gives the slots away.
     pub source: usize,
-    /// Index of the node that receives them.
+    /// Index of the node that receives the slots.
     pub target: usize,
-    /// The slots.
+    /// The slots that move.
     pub slots: SlotSet,
     /// The load of the slots.
     pub load: Load,
@@ -151,7 +151,7 @@ pub struct Move {
 /// A plan of slot moves.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MovePlan {
-    /// What it is to reach.
+    /// What the plan is to reach.
     pub goal: Goal,
     /// The primaries before the first move.
     pub before: Vec<NodeLoad>,
@@ -176,7 +176,7 @@ impl MovePlan {
         self.batches.iter().flatten().map(|slot_move| slot_move.load).sum()
     }
 
-    /// What no longer works after the plan: a majority of one or two voting primaries is all of them.
+    /// Describes what stops working if the plan leaves only one or two voting primaries. A majority then needs all of them.
     pub fn risk(&self) -> Option<&'static str> {
         let voters = |nodes: &[NodeLoad]| nodes.iter().filter(|node| !node.slots.is_empty()).count();
         (voters(&self.after) < 3 && voters(&self.before) >= 3).then_some(

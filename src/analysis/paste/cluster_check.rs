@@ -14,20 +14,17 @@ pub(super) use findings::{add_results, count_owners_of_all_slots};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::slots::SlotSet;
 
-/// A node that redis-cli has reached.
 pub(super) struct CheckedNode {
     id: String,
     pub(super) address: Address,
     is_primary: bool,
     /// The slots that the node claims; `None` if the text does not show them.
     slots: Option<SlotSet>,
-    /// The number of its replicas that redis-cli has reached.
+    /// The number of the node's replicas that redis-cli has reached.
     replicas: usize,
-    /// The id of its primary.
     primary: Option<String>,
 }
 
-/// The output of one run.
 pub(super) struct Report {
     pub(super) lines: Lines,
     /// The nodes that redis-cli has reached. The first one is the node that redis-cli was given, and has the address in that
@@ -184,7 +181,7 @@ pub(super) struct Reports {
 }
 
 impl Reports {
-    /// Adds a report. Returns the report that is not judged because of the other one.
+    /// Adds a report, and keeps the better of it and the best report so far. Returns the other report, which is not judged.
     pub(super) fn add(&mut self, report: Report) -> Option<Report> {
         self.count += 1;
         let rank = |report: &Report| (report.has_all_nodes(), !report.nodes.is_empty());

@@ -8,7 +8,6 @@ use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 /// How certain it is that nothing is missing, from best to worst.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Certainty {
-    /// Nothing is missing.
     #[default]
     Confirmed,
     /// Nothing shows whether something is missing.
@@ -26,7 +25,6 @@ impl Certainty {
 /// The completeness of a node table, or of the worst of several.
 #[derive(Clone, Default)]
 pub(super) struct Completeness {
-    /// Whether the table has all of its rows.
     pub(super) rows: Certainty,
     /// Whether the table has all rows and columns with slots. That is certain if all 16384 slots are in it.
     pub(super) slots: Certainty,
@@ -85,7 +83,6 @@ impl Completeness {
     }
 }
 
-/// What the rest of the texts suggests about a table.
 struct OtherReplies {
     /// The fewest nodes that a CLUSTER INFO without a table counts.
     known_nodes: Option<u32>,

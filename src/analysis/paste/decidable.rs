@@ -20,7 +20,6 @@ const DOUBT: &str = "This holds only if the text is complete: a node table that 
 
 const NEEDS_CLUSTER: &str = "this needs a running cluster";
 
-/// The results of all checks for some node tables.
 pub(super) struct TableResults {
     pub(super) result: PollResult,
     pub(super) completeness: Completeness,

@@ -36,7 +36,6 @@ const FLAGS: [&str; 10] =
 /// Words with which people mark that they have left something out, apart from dots.
 const OMISSIONS: [&str; 4] = ["snip", "omitted", "truncated", "--more--"];
 
-/// Something that stands in a pasted text.
 pub(super) enum Item {
     /// A row of a node table that the parser accepts, with one space between its columns.
     Row(String),
@@ -58,7 +57,6 @@ pub(super) enum Item {
     Omission,
     /// An empty line or a fence.
     Blank,
-    /// Any other line.
     Other,
 }
 

@@ -16,10 +16,8 @@ use super::parts::{Part, ReplyKind, SkipReason, Skipped};
 use rce_cluster::model::address::{Address, is_loopback};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 
-/// A node of which the texts contain replies.
 pub(super) struct PastedNode {
     pub(super) parts: Vec<Part>,
-    /// The parsed parts of the node.
     pub(super) snapshot: NodeSnapshot,
     /// Whether the node is in a node table.
     pub(super) is_listed: bool,
@@ -32,7 +30,6 @@ impl PastedNode {
         find_table(&self.parts)
     }
 
-    /// A number in its CLUSTER INFO.
     pub(super) fn cluster_number(&self, key: &str) -> Option<u32> {
         self.cluster_field(key)?.parse().ok()
     }
@@ -51,7 +48,6 @@ impl PastedNode {
     }
 }
 
-/// What identifies a node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Identity {
     /// The id of a node that is in a node table.
@@ -108,7 +104,8 @@ pub(super) fn assign_to_nodes(parts: Vec<Part>, skipped: &mut Vec<Skipped>) -> V
     nodes
 }
 
-/// Whether only a prompt identifies a node that can be the same on several hosts: a loopback address, or a masked one.
+/// Whether the parts may be from another host than other parts with the same prompt. That is so if they have no node table, and the prompt
+/// has a loopback address or no IP address.
 fn may_be_other_host(group: &[Part]) -> bool {
     let ip = find_prompt(group).and_then(|prompt| prompt.host.parse::<IpAddr>().ok());
     find_table(group).is_none() && ip.is_none_or(|ip| ip.is_loopback())
@@ -138,7 +135,7 @@ fn repeats_any(parts: &[Part], part: &Part) -> bool {
     })
 }
 
-/// Groups the parts that have the same name. A part joins a group only if no other one could take it: `127.0.0.1:6379>` is the
+/// Groups the parts that have the same name. A part joins a group only if no other group could take it, because `127.0.0.1:6379>` is the
 /// prompt on every host.
 fn group_by_name(parts: Vec<Part>) -> Vec<Vec<Part>> {
     let mut groups: Vec<Vec<Part>> = Vec::new();

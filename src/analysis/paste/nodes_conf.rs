@@ -144,7 +144,6 @@ fn check_file(name: Arc<str>, bytes: &[u8]) -> Vec<Refusal> {
     checker.finish()
 }
 
-/// Reads the lines of one file, and collects its faults.
 #[derive(Default)]
 struct Checker {
     name: Arc<str>,
@@ -233,7 +232,7 @@ impl Checker {
         self.add_refusal(number, number, fault, false);
     }
 
-    /// Adds a fault, unless each of its servers stops at an earlier damage. One damage often causes several faults.
+    /// Adds a fault, unless an earlier fault already stops all servers that this fault stops. One damage often causes several faults.
     fn add_refusal(&mut self, first: usize, last: usize, fault: Fault, is_cut: bool) {
         let lines = Lines { text: Arc::clone(&self.name), first, last };
         let new = Refusal { lines, fault, is_cut, is_pasted: self.is_pasted };

@@ -47,18 +47,14 @@ impl fmt::Display for Lines {
     }
 }
 
-/// What a reply is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplyKind {
-    /// The reply to CLUSTER NODES.
     ClusterNodes,
     /// A node table as a node has saved it in its `nodes.conf`.
     NodesConf,
-    /// The reply to CLUSTER INFO.
     ClusterInfo,
     /// The reply to INFO, or some of its sections.
     Info,
-    /// The output of `redis-cli --cluster check`.
     ClusterCheck,
 }
 
@@ -79,7 +75,6 @@ impl ReplyKind {
     }
 }
 
-/// Why lines were not used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipReason {
     /// The lines are no part of a reply.
@@ -94,12 +89,9 @@ pub enum SkipReason {
     Repeated,
 }
 
-/// Lines that were not used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Skipped {
-    /// The skipped lines.
     pub lines: Lines,
-    /// Why the lines were skipped.
     pub reason: SkipReason,
 }
 
@@ -155,7 +147,6 @@ impl Part {
     }
 }
 
-/// The number of different node ids in all node tables.
 pub(super) fn count_ids(parts: &[Part]) -> usize {
     let tables = parts.iter().filter(|part| part.kind.is_table());
     tables.flat_map(Part::entries).map(|(id, _)| id).collect::<BTreeSet<_>>().len()

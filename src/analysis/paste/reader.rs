@@ -16,7 +16,6 @@ use rce_cluster::model::control_characters::replace_control_characters;
 /// The fields of INFO that begin like those of CLUSTER INFO.
 const CLUSTER_FIELDS_OF_INFO: [&str; 2] = ["cluster_enabled", "cluster_connections"];
 
-/// What all texts contain.
 #[derive(Default)]
 pub(super) struct TextContents {
     pub(super) parts: Vec<Part>,
@@ -31,7 +30,6 @@ pub(super) struct TextContents {
 }
 
 impl TextContents {
-    /// Adds the parts and the other lines of a text.
     pub(super) fn read_text(&mut self, text: PastedText) -> Result<(), PasteError> {
         let content = decode(text.bytes);
         let cut_end = CutEnd::find(&content);

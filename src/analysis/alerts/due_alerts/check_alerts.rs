@@ -30,13 +30,11 @@ const RECENT: Duration = Duration::from_secs(30);
 /// How long an alert that has ended is reported as ended.
 pub(in crate::alerts) const REPORTED_AFTER_END: Duration = Duration::from_secs(600);
 
-/// The alerts of a cluster, by the code of their check.
 pub(super) type AlertsByCheck = BTreeMap<Cow<'static, str>, CheckAlerts>;
 
 /// Identifies an alert of a check. With another severity it is another series, so the old one must be reported as ended.
 pub(super) type AlertKey = (Severity, AlertPlace);
 
-/// The problems and alerts of one check.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct CheckAlerts {
     /// Whether the newest result is unknown.
@@ -45,7 +43,6 @@ pub(super) struct CheckAlerts {
     /// The last poll with a known result.
     #[serde(skip)]
     pub(super) decided_at: Option<MonotonicTime>,
-    /// The configured hold.
     #[serde(skip)]
     pub(super) hold_time: Duration,
     /// The configured severity; `None` if the check is disabled.
@@ -74,7 +71,7 @@ pub(super) struct CheckAlerts {
     /// Whether no end is reported in this poll, so that the rules keep the forgotten alerts.
     #[serde(skip)]
     pub(super) keeps_forgotten: bool,
-    /// Whether the ends of its alerts are reported although the result is unknown, because these alerts would mute a problem.
+    /// Whether the ends of the check's alerts are reported although the result is unknown, because these alerts would mute a problem.
     #[serde(skip)]
     pub(super) has_ended_while_unknown: bool,
     /// The places whose finding about past events has no alert any more, each with the time of that decision. A later event gets an
@@ -86,9 +83,9 @@ pub(super) struct CheckAlerts {
 /// Why an alert does not begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HeldBack {
-    /// The alert of its cause reports the problem. The code is that of the cause, if the finding has named one.
+    /// The alert of the cause already reports the problem. The code is that of the cause, if the finding has named one.
     CauseIsDue(Option<&'static str>),
-    /// The hold of its cause is almost over. The alert has waited for that since this time.
+    /// The hold of the cause is almost over. The alert has waited for the alert of the cause since this time.
     WaitsSince(MonotonicTime),
 }
 
@@ -327,7 +324,7 @@ impl CheckAlerts {
         });
         self.pending_ends.retain(|(severity, _), _| *severity == result.severity);
 
-        // The ends of these alerts must be reported as 0, and any 0 of the check also ends its forgotten alerts.
+        // An alert that has just ended must be reported as 0, and any 0 of the check also ends its forgotten alerts.
         if self.due.len() < count {
             self.end_forgotten_alerts();
         }

@@ -1,4 +1,4 @@
-//! Keeps the alerts that fire although this exporter does not know them.
+//! Keeps the forgotten alerts: those that fire in Prometheus although this exporter does not know them.
 //!
 //! An exporter knows no alerts after a start without its state file, and forgets them after a long time without results. Any 0 of
 //! a check ends such alerts. But Alertmanager drops that end while a cause inhibits it. So a check reports no 0 while a cause from
@@ -14,7 +14,8 @@ use rce_diagnosis::checks::{Check, MAX_INHERITED_AGE, list_causes_first, list_in
 /// The time in which an exporter finds the problems that began before its start.
 const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);
 
-/// How long before the end of its cause a check reports its first 0. The rules wait for up to a minute before they accept that 0.
+/// How long before the end of its cause a check with forgotten alerts reports its first 0. The rules wait for up to a minute before they
+/// accept that 0.
 const TIME_BEFORE_CAUSE: Duration = Duration::from_secs(75);
 
 /// Decides which checks report no 0 in this poll. The `unexplained` checks have an alert that must be sent.
@@ -25,7 +26,7 @@ pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[&Check], 
 
         let mut has_cause = false;
         for cause in list_inhibiting_checks(check) {
-            // A later cause matters only if it takes over from an earlier one.
+            // A cause that began after the alerts were forgotten matters only if an earlier cause has kept those alerts until now.
             let matters = tracked.keeps_forgotten || !has_begun_after(checks, cause, forgotten_at);
             has_cause |= matters && may_go_on(checks, cause, now);
         }

@@ -1,4 +1,5 @@
-//! Decides which alerts do not begin, because the alert of their cause reports the same fault. No P1 by default is held back.
+//! Decides which alerts do not begin, because the alert of their cause reports the same fault. The alert of a check that is P1 by default
+//! is never held back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

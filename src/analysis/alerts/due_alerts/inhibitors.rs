@@ -15,7 +15,7 @@ pub(super) struct Inhibitor {
     pub(super) usual_end: MonotonicTime,
     /// When the alert ends if no further poll shows its problem, with the changes by other alerts.
     pub(super) ends_at: MonotonicTime,
-    /// When its problem was last there; `None` unless a poll has shown that the problem is over.
+    /// When the alert's problem was last there; `None` unless a poll has shown that the problem is over.
     pub(super) over_since: Option<MonotonicTime>,
     /// Whether this poll has a finding for the alert.
     pub(super) has_finding: bool,
@@ -41,7 +41,7 @@ impl Inhibitor {
         (key, due): (&AlertKey, &DueAlert),
         now: MonotonicTime,
     ) -> Self {
-        // The rules bridge unknown results.
+        // The Prometheus rules keep an alert firing while the result of its check is unknown.
         let time_left = if tracked.is_unknown { SHORT_ABSENCE } else { time_after_end(check) };
         let usual_end = due.last_seen.plus(time_left);
         let kept_end = due.kept_until.unwrap_or(usual_end).max(usual_end);

@@ -15,7 +15,8 @@ use crate::alerts::time_after_end::EXTRA_TIME_OF_CAUSE;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, find_group_interval, list_causes_first};
 
-/// For how long an end may be inhibited. It is shorter than the 15 minutes of Prometheus by the delays of rules and routes.
+/// For how long an end may be inhibited. Prometheus repeats an end for 15 minutes, and the delays of rules and routes take the other 3 of
+/// them.
 const MAX_INHIBITED_END: Duration = Duration::from_secs(720);
 
 /// The longest time from a decision of the exporter to its arrival in Alertmanager.

@@ -11,10 +11,9 @@ use rce_diagnosis::checks::CheckResult;
 /// Maximum number of alerts of a check. One that concerns more places still fires.
 const MAX_PLACES: usize = 200;
 
-/// The findings of one check in one poll.
 #[derive(Default)]
 pub(super) struct Places<'a> {
-    /// The finding that speaks for each place.
+    /// The finding that represents each place.
     pub(super) findings: BTreeMap<AlertPlace, &'a Finding>,
     /// The places whose problem this poll shows. The findings of the others are carried.
     pub(super) observed: BTreeSet<AlertPlace>,

@@ -56,7 +56,6 @@ impl CheckAlerts {
         }
     }
 
-    /// Adds the alerts that are due, and those that have ended lately.
     pub(super) fn report(&self, check: &Check, alerts: &mut Vec<Alert>) {
         for (key, due) in self.due.iter().filter(|(_, due)| due.is_confirmed) {
             let message = due.text.as_ref().and_then(AlertText::current);
@@ -100,7 +99,6 @@ impl CheckAlerts {
     }
 }
 
-/// An alert that is not due.
 pub(super) fn new_ended_alert(check: &Check, (severity, place): &AlertKey) -> Alert {
     Alert {
         check: check.code,

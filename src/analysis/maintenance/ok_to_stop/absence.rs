@@ -147,8 +147,7 @@ impl StopSimulation<'_> {
         Reason { code: "owner_lost", content }
     }
 
-    /// Returns the reason if a primary would refuse writes with only so many connected `replicas`, because of
-    /// `min-replicas-to-write`.
+    /// Returns the reason if a primary would refuse writes with only `replicas` connected replicas, because of `min-replicas-to-write`.
     fn writes_refused(&self, primary: &Member, replicas: usize) -> Option<Reason> {
         let wanted = primary.snapshot.as_ref()?.required_replicas()? as usize;
         let summary = format!(

@@ -39,8 +39,8 @@ pub(super) fn evaluate(context: &Context<'_>, votes: &Votes) -> StopAnswer {
     StopAnswer { reasons, ..StopAnswer::default() }
 }
 
-/// Whether a majority of the voting primaries reports the slot map of the reference table. They do not for a moment after
-/// every failover.
+/// Whether a majority of the voting primaries reports the slot map of the reference table. For a moment after every failover, no majority
+/// does.
 fn has_common_slot_map(context: &Context<'_>) -> bool {
     let view = context.view;
     let Some(reference) = &view.reference_table else { return false };

@@ -15,7 +15,7 @@ use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::slots::SlotSet;
 
-/// Differences from the mean that are not worth a move, as a share of it: the threshold of `redis-cli --cluster rebalance`.
+/// Differences from the mean that are not worth a move, as a share of the mean. This is the threshold of `redis-cli --cluster rebalance`.
 const TOLERANCE: f64 = 0.02;
 
 /// Differences from the mean that are not worth a move, in slots of average load. It matters in large clusters, where a node has few
@@ -31,7 +31,6 @@ const HEAVY_RATIO: f64 = 0.01;
 /// If one slot has this share of the load of its node, no other slot of the node is worth a move.
 const DOMINANT_RATIO: f64 = 0.9;
 
-/// How much of the measure is to move from one node to another.
 struct Transfer {
     source: usize,
     target: usize,
@@ -122,7 +121,6 @@ struct Planner<'a> {
     is_limited: bool,
 }
 
-/// Slots that were chosen for a transfer.
 struct Choice {
     slots: SlotSet,
     /// What is missing of the amount; negative if the slots have more.
@@ -162,8 +160,8 @@ impl Planner<'_> {
         let mut batch: Vec<Move> = Vec::new();
         self.is_limited = false;
 
-        // Slots cannot be divided: what one transfer has too little or too much is made up for by the next, which has the same
-        // source or the same target.
+        // Slots cannot be divided, so a transfer moves a little more or less than planned. The next transfer, which has the same source or
+        // the same target, makes up for the difference.
         let mut carried = 0.0;
         for mut transfer in self.find_transfers(mean) {
             transfer.amount += carried;
@@ -197,7 +195,6 @@ impl Planner<'_> {
             .is_some_and(|(_, load)| load >= self.load(index) * DOMINANT_RATIO)
     }
 
-    /// Mean load of all slots.
     fn mean_of_slots(&self) -> f64 {
         let slots: usize = self.nodes.iter().map(|node| node.slots.len()).sum();
         (0..self.nodes.len()).map(|index| self.load(index)).sum::<f64>() / slots.max(1) as f64
@@ -249,7 +246,8 @@ impl Planner<'_> {
         merge_small_amounts(amounts, self.mean_of_slots().max(mean * TOLERANCE / 2.0))
     }
 
-    /// The load that the other nodes have when they have taken the slots of the drained one, as evenly as possible.
+    /// Computes the load up to which the other nodes are filled when they take the slots of the drained node, the emptiest first. For
+    /// example, if nodes with loads of 10, 20 and 60 take a load of 30, the first two end at 30, and the third gets nothing.
     fn level_after_drain(&self) -> f64 {
         let targets = (0..self.nodes.len()).filter(|index| !self.is_source[*index] && !self.is_full[*index]);
         let mut loads: Vec<f64> = targets.map(|index| self.load(index)).collect();
@@ -339,7 +337,6 @@ impl Planner<'_> {
         Move { source: transfer.source, target: transfer.target, slots, load }
     }
 
-    /// Why the goal is not reached.
     fn describe_obstacle(&self, mean: f64) -> Option<String> {
         let is_reached = match self.drained {
             Some(drained) => self.nodes[drained].slots.is_empty(),
@@ -377,8 +374,8 @@ impl Planner<'_> {
     }
 }
 
-/// Divides the amounts below half a unit among as few nodes as possible. `nodes` are sorted by amount, the largest last, and
-/// stay so.
+/// Divides the amounts below half a unit among as few nodes as possible. For example, with a unit of 1, five amounts of 0.4 become two
+/// amounts of 1. `nodes` are sorted by amount, the largest last, and stay so.
 fn merge_small_amounts(mut nodes: Vec<(usize, f64)>, unit: f64) -> Vec<(usize, f64)> {
     let mut small: Vec<_> = nodes.extract_if(.., |(_, amount)| *amount < unit / 2.0).collect();
     let mut rest: f64 = small.iter().map(|(_, amount)| amount).sum();

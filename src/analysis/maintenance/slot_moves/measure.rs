@@ -25,7 +25,8 @@ use rce_trackers::statistics::lower_median;
 /// Number of commands between the two readings below which the load of a single slot is chance.
 const MIN_COMMANDS_OF_SLOT: f64 = 10.0;
 
-/// The CPU time of a slot between two readings counts up to this multiple of its median, or up to [`ALWAYS_COUNTED_MICROS`].
+/// The CPU time of a slot between two readings counts up to this multiple of its median, or up to [`ALWAYS_COUNTED_MICROS`]. For example,
+/// of readings of 100, 120 and 5000 µs, the last counts as 240 µs.
 const MAX_TIME_FACTOR: f64 = 2.0;
 
 /// Microseconds of a slot between two readings that are never cut off as a peak. So single commands of quiet slots count in full.
@@ -42,7 +43,7 @@ pub struct SlotStatistics {
     pub first: BTreeMap<Target, Vec<SlotStat>>,
     /// The second reading.
     pub last: BTreeMap<Target, Vec<SlotStat>>,
-    /// Readings between the two, at equal distances. They tell steady work from a single stall.
+    /// Readings between the two, at equal distances. These readings distinguish steady work from a single stall.
     #[doc(hidden)]
     pub between: Vec<BTreeMap<Target, Vec<SlotStat>>>,
 }

@@ -7,9 +7,9 @@ use rce_cluster::model::check_limits::Limits;
 pub enum FreeMemory {
     /// The node has a limited amount of memory.
     Bytes {
-        /// Memory that it can use and does not use yet.
+        /// Memory that the node can use and does not use yet.
         free: f64,
-        /// Bytes until it reaches the configured limit (`migration_target_memory_ratio`).
+        /// Bytes until the node reaches the configured limit (`migration_target_memory_ratio`).
         below_limit: f64,
     },
     /// The node may evict any key. So it always has space, but loses other keys to make that space.

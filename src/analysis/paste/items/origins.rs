@@ -42,12 +42,11 @@ const MAX_ADDRESS_BYTES: usize = 261;
 
 const HEADING_MARKS: [&str; 4] = ["==", "--", "#", "::::"];
 
-/// A prompt, command line or heading.
 #[derive(Clone, Default)]
 pub(in crate::paste) struct Origin {
     /// The words about the node, by which origins are compared. They may contain a password, and are never shown.
     pub(in crate::paste) name: Arc<str>,
-    /// The address that it names.
+    /// The address that the line names.
     pub(in crate::paste) address: Option<Address>,
     /// Whether the line is a heading, which also holds for the commands below it.
     pub(in crate::paste) is_heading: bool,

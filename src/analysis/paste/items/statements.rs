@@ -9,7 +9,6 @@ use rce_cluster::model::address::Address;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::parse;
 
-/// One fact in the output.
 pub(in crate::paste) enum Statement {
     /// The beginning of the list of nodes.
     Start,
@@ -41,7 +40,6 @@ pub(in crate::paste) enum Statement {
     Remark,
 }
 
-/// The statements in these words, in their order.
 pub(super) fn find_statements(words: &[&str]) -> Vec<Statement> {
     (0..words.len()).filter_map(|at| find_statement(&words[at..])).collect()
 }
@@ -52,7 +50,6 @@ pub(super) fn is_role_mark(word: &str) -> bool {
     before.is_some_and(|before| before.is_empty() || before.ends_with("0m"))
 }
 
-/// The statement that begins with the first word.
 fn find_statement(words: &[&str]) -> Option<Statement> {
     Some(match words {
         ["Performing", "Cluster", "Check", ..] => Statement::Start,

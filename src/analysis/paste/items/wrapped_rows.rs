@@ -14,13 +14,12 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::parse::parse_node_row;
 
-/// How much of a text decides its width: more than a table of 2000 nodes. It is read three times, before any limit applies.
+/// How many bytes of a text decide its width: more than a table of 2000 nodes. These bytes are read three times, before any limit applies.
 const SAMPLE_BYTES: usize = 512 << 10;
 
 /// Up to this many slots that other rows also have may be stray numbers. They do not show that rows are wrapped.
 const MAX_STRAY_NUMBERS: u64 = 8;
 
-/// The slots in the rows of a text.
 #[derive(Default)]
 pub(super) struct SlotOwners {
     rows: usize,
@@ -51,7 +50,8 @@ pub(super) fn find_width(text: &str) -> (Option<usize>, SlotOwners) {
         .unwrap_or_default()
 }
 
-/// The beginning of the first node table and what follows it, in whole lines. If no line begins with a row, that of the text.
+/// The beginning of the first node table and what follows it, in whole lines. If no line begins with a row, the sample starts at the
+/// beginning of the text.
 fn take_sample(text: &str) -> &str {
     let before: usize =
         text.split_inclusive('\n').take_while(|line| !begins_with_row(line.trim_end())).map(str::len).sum();

@@ -6,7 +6,6 @@ use itertools::Itertools;
 
 use rce_cluster::model::plural::choose_form;
 
-/// The servers that were tested.
 const NAMES: [&str; 7] = [
     "Redis 6.2.6",
     "Redis 7.0.15",
@@ -101,7 +100,6 @@ pub(super) enum Fault {
 }
 
 impl Fault {
-    /// The servers that do not start with this fault.
     pub(super) fn find_refusing(self) -> Servers {
         match self {
             Self::WideEncoding

@@ -18,7 +18,6 @@ const MASKS: [&str; 4] = ["...", "…", "**", "xxx"];
 /// The number of words of `vars currentEpoch 6 lastVoteEpoch 0`.
 const VARS_WORDS: usize = 5;
 
-/// Rows that follow each other, with the line that ends them.
 #[derive(Default)]
 pub(super) struct PastedTable {
     pub(super) lines: Vec<Line>,

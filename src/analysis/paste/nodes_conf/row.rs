@@ -6,7 +6,6 @@ use super::faults::{Fault, Servers};
 use super::words::read_number;
 use rce_cluster::model::slots::SLOT_COUNT;
 
-/// The number of characters of a node id or a shard id.
 pub(super) const ID_LENGTH: usize = 40;
 
 const MAX_PORT_DIGITS: usize = 5;
