@@ -55,7 +55,6 @@ pub fn to_plain_text(markdown: &str) -> String {
     texts.collect()
 }
 
-/// Whether any of these steps has a command to run.
 pub fn has_commands(steps: &[MarkedStep]) -> bool {
     steps.iter().flat_map(|marked| &marked.step.commands).any(|command| !command.line.is_empty())
 }

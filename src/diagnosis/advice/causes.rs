@@ -22,7 +22,6 @@ pub struct Causes<'a> {
     carriers: Vec<(&'a CheckResult, &'a Finding)>,
 }
 
-/// A firing check and its findings.
 struct FiringCheck<'a> {
     check_result: &'a CheckResult,
     /// The shard is empty for findings that concern no single one.
@@ -37,7 +36,7 @@ struct FiringCheck<'a> {
 pub struct RootCause<'a> {
     /// The root cause.
     pub check_result: &'a CheckResult,
-    /// The firing checks that it explains, directly or through others.
+    /// The firing checks that the root cause explains, directly or through other checks.
     pub consequences: Vec<&'a CheckResult>,
 }
 
@@ -179,7 +178,7 @@ impl<'a> Causes<'a> {
         safe
     }
 
-    /// The positions of the runbook's steps that can delete a guarded copy, each with the check that guards it.
+    /// Returns the positions of the runbook's steps that can delete a guarded copy, each with the check that guards that copy.
     fn find_withheld_operations(
         &self,
         steps: &[MarkedStep],
@@ -208,7 +207,7 @@ impl<'a> Causes<'a> {
         build_last_resort(check_result.check, finding, self.view, reader)
     }
 
-    /// Returns the finding that carries the group of a finding, which can be that finding itself.
+    /// Returns the finding that has the summary and the steps for the whole group of `finding`. The result can be `finding` itself.
     pub(crate) fn find_carrier(&self, finding: &Finding) -> Option<(&'a CheckResult, &'a Finding)> {
         let group = finding.group.as_ref()?;
         self.carriers
@@ -225,7 +224,7 @@ impl<'a> Causes<'a> {
         finding: &'a Finding,
     ) -> (&'a CheckResult, &'a Finding) {
         let mut root = (check_result, finding);
-        // The chain ends: no check explains itself through others, and only a guard comes before a guard.
+        // This loop ends, because no check explains itself through others, and only a guarding check can precede another one.
         while let Some(next) = self.find_replacement(root.0, root.1) {
             if let Some(carrier) = self.find_carrier(root.1) {
                 return carrier;
@@ -280,7 +279,7 @@ impl<'a> Causes<'a> {
         for other in
             self.firing.iter().filter(|other| other.check_result.check.code != check_result.check.code)
         {
-            // The steps of a cause that does not guard the keys could delete them.
+            // The steps of a cause that does not guard the last copy of the keys could delete that copy.
             let is_safe =
                 !finding.guards_last_copy || (!shard.is_empty() && other.guarded_shards.contains(shard));
             if is_safe && other.explains(check_result, finding, shard, self.view.polled_at) {
@@ -331,7 +330,7 @@ impl<'a> Causes<'a> {
         self.firing.get(worst)
     }
 
-    /// Follows the chain of causes to its end. It has one: a test ensures that no check explains itself through others.
+    /// Follows the chain of causes to its end. The chain has no cycle: a test ensures that no check explains itself through others.
     fn find_root_cause<'b>(&'b self, effect: &'b FiringCheck<'a>) -> &'b FiringCheck<'a> {
         let mut root = effect;
         while let Some(cause) = self.find_cause(root) {
@@ -360,7 +359,8 @@ fn is_on_other_node(cause: &Finding, effect: &Finding) -> bool {
     affected.is_empty() || affected.iter().any(|node| !causing.contains(node))
 }
 
-/// Whether the events of a cause are over, and a finding of `effect` has gone on for longer than the cluster needs to recover.
+/// Whether a finding of `effect` has lasted too long after the end of its `cause` to be explained by that cause. For example, a finding
+/// with a hold of 30 s has outlived its cause if it is still open 60 s after the cause ended.
 fn has_outlived(effect: &CheckResult, finding: &Finding, cause: &Finding, now: MonotonicTime) -> bool {
     let Some(cause_end) = cause.over_since else { return false };
     let effect_end = finding.over_since.unwrap_or(now);

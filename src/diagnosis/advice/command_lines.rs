@@ -12,7 +12,7 @@ use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::operator::{EXPORTER, REDIS_CLI};
 use rce_cluster::model::shell_quote::quote_for_shell;
 
-/// Separates a command from what to know about it.
+/// Separates a command line from its shell comment.
 const COMMENT: &str = "  # ";
 
 /// The placeholder for a comment that differs between the repetitions of a command.
@@ -40,10 +40,9 @@ const REWRITE_CAUTION: &str = "Caution: with users in an included file, the next
 /// The most addresses that a command of a plan has as seeds.
 const MAX_SEEDS: usize = 3;
 
-/// A command of a step.
 pub(super) struct Command {
     pub(super) shell: ShellCommand,
-    /// The Redis command that it sends. It decides whether the users of a managed service can run it.
+    /// The Redis command that this command line sends. The name decides whether the users of a managed service can run the line.
     pub(super) sends: Option<String>,
     /// Whether the command is an operation of `repair`.
     pub(super) is_repair: bool,
@@ -58,7 +57,6 @@ impl Command {
     }
 }
 
-/// Writes the commands of one step.
 pub(super) struct CommandWriter<'a> {
     pub(super) roles: &'a Finding,
     pub(super) view: &'a ClusterView,
@@ -69,7 +67,7 @@ pub(super) struct CommandWriter<'a> {
 }
 
 impl CommandWriter<'_> {
-    /// Fills in a line of a runbook. It is repeated for each value of its placeholders; none is left if a role has no node.
+    /// Fills in a command line of a runbook, once for each value of its placeholders. Returns no command if a role has no node.
     pub(super) fn write(&self, template: &str) -> Vec<Command> {
         let (line, comment) = template.split_once(COMMENT).unwrap_or((template, ""));
         let comment = placeholders::fill_in_text(comment, self.roles, self.view).replace('`', "");
@@ -201,7 +199,7 @@ impl CommandWriter<'_> {
         (self.complete_repair(call.as_ref().map_or(filled, Repair::to_command_line), needs_cluster), call)
     }
 
-    /// Adds the program, the way to the cluster and the consent to the arguments of `repair`.
+    /// Adds the name of the program to the arguments of `repair`, the flags for access to the cluster, and `--yes` for a program.
     fn complete_repair(&self, arguments: String, needs_cluster: bool) -> String {
         join([
             self.start(EXPORTER),
@@ -294,7 +292,7 @@ impl CommandWriter<'_> {
         (!nodes.is_empty()).then_some(nodes)
     }
 
-    /// A node by its address; by its id if it has none, or if another server has it.
+    /// Writes a node as an argument: its address, or its id if the node has no address or another server has that address.
     fn write_node(&self, member: &Member) -> String {
         if let Some(target) = member.replies_at()
             && (member.is_up() || (member.owns_label && member.has_its_address()))
@@ -310,7 +308,7 @@ impl CommandWriter<'_> {
         quote_for_shell(&format!("{scheme}{target}")).into_owned()
     }
 
-    /// A node through which the exporter finds the cluster: that of the finding if it replies.
+    /// Writes the seed through which the exporter finds the cluster. The seed is the node of the finding, if that node replies.
     fn write_seed(&self) -> String {
         let own =
             placeholders::find_nodes(role::NODE, self.roles, self.view).into_iter().find(|node| node.is_up());
@@ -323,7 +321,8 @@ impl CommandWriter<'_> {
     }
 }
 
-/// A call of `repair` in a plan. It is run when the nodes may have other addresses, so `arguments` name them otherwise.
+/// Writes a call of `repair` for a plan. The nodes may have new addresses when the call runs, so `arguments` must not rely on their
+/// addresses.
 pub fn write_planned_repair(view: &ClusterView, reader: Reader, arguments: &str) -> String {
     let writer = CommandWriter {
         roles: &Finding::default(),
@@ -337,7 +336,6 @@ pub fn write_planned_repair(view: &ClusterView, reader: Reader, arguments: &str)
     join([call, writer.write_lasting_seeds(), writer.write_access(), consent.to_owned()])
 }
 
-/// Joins the words that are not empty.
 fn join(words: impl IntoIterator<Item = String>) -> String {
     Vec::from_iter(words.into_iter().filter(|word| !word.is_empty())).join(" ")
 }

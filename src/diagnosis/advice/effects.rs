@@ -5,17 +5,16 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 
-/// What a step does.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepEffect {
     pub kind: EffectKind,
     /// The nodes that the step saves, reconnects, rescues or changes, or whose files it restores.
     pub nodes: Vec<NodeId>,
-    /// The primaries whose hold it sets or ends.
+    /// The primaries whose hold the step sets or ends.
     pub holders: Vec<NodeId>,
-    /// The name and the value of the setting that it changes.
+    /// The name and the value of the setting that the step changes.
     pub setting: Option<(String, String)>,
-    /// The files that it restores. A later list can name another file for the same node.
+    /// The files that the step restores. A later list of steps can name another file for the same node.
     #[serde(default)]
     pub files: Vec<String>,
 }
@@ -26,7 +25,7 @@ pub enum EffectKind {
     Save,
     Hold,
     Reconnect,
-    /// It ends a hold, with or without a rescue.
+    /// The step ends a hold, with or without a rescue.
     Release,
     Restore,
     Setting,
@@ -62,7 +61,7 @@ impl StepEffect {
     }
 }
 
-/// Nodes that have left the cluster do not count.
+/// Whether `test` is true for all of the nodes `ids` that are still in the cluster. Returns `false` if none of them is left.
 fn is_true_for_all(ids: &[NodeId], view: &ClusterView, test: impl Fn(&Member) -> bool) -> bool {
     let mut nodes = ids.iter().filter_map(|id| view.member(*id)).peekable();
     nodes.peek().is_some() && nodes.all(test)

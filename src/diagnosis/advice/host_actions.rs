@@ -1,10 +1,9 @@
 //! The actions that a person does on a host. `make docs` writes them into the table of the procedures.
 
-/// An action that a step can have.
 pub struct ActionKind {
     pub name: &'static str,
     pub meaning: &'static str,
-    /// How it is done if the nodes run in pods.
+    /// How the action is done if the nodes run in pods.
     pub in_kubernetes: &'static str,
 }
 

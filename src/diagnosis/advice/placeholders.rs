@@ -29,7 +29,7 @@ const ANY: &str = "ANY";
 /// The most nodes of a role that the text of a step names, if its commands have all of them.
 pub(super) const MAX_NAMED_NODES: usize = 3;
 
-/// What a command can contain of a node: the endings of the placeholders. `PORT` comes after those that end with it.
+/// The endings of the placeholders for a node, such as `HOST` in `REPLICA_HOST`. `PORT` comes after the endings that end with `PORT`.
 const NODE_FIELDS: [&str; 9] =
     ["FILE", "NAME", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
 
@@ -86,7 +86,7 @@ pub(super) fn fill_in_short_text(
     parts.join("`")
 }
 
-/// What a placeholder in a text stands for; `None` if the word is none.
+/// Formats the value of a placeholder as code, for a text. Returns `None` if the word is no placeholder.
 fn format_as_code(word: &str, finding: &Finding, view: &ClusterView, limit: usize) -> Option<String> {
     let mut values = find_values(word, finding, view);
     let limit = limit.max(values.len());
@@ -109,7 +109,8 @@ pub(super) fn to_code(text: &str) -> String {
     format!("`{}`", replace_control_characters(text).replace('`', "'"))
 }
 
-/// How often a command with these words is needed: once for each value of its placeholders, and never if a role has no node.
+/// Counts how often a command with these words is repeated. For example, `REPLICA_HOST` gives 3 if three nodes have the role `REPLICA`, and
+/// 0 if no node has that role. A command without placeholders gives 1.
 pub(super) fn count_repetitions(words: &[&str], finding: &Finding, view: &ClusterView) -> usize {
     let mut repetitions = 1;
     for word in words.iter().flat_map(|word| word.split(ends_word)) {
@@ -175,7 +176,7 @@ pub(super) fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Opti
     out
 }
 
-/// What a placeholder stands for; empty if the word is none, or the value is not known.
+/// Returns the values of a placeholder. The list is empty if the word is no placeholder, or if its value is not known.
 pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> Vec<String> {
     for (name, placeholder) in &finding.placeholders {
         if *name == word
@@ -222,7 +223,6 @@ pub(super) fn find_servers<'a>(role: &str, finding: &'a Finding) -> &'a [Target]
     }
 }
 
-/// The nodes that have a role in a finding.
 pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
     match finding.placeholders.iter().find(|(name, _)| *name == role) {
         Some((_, Placeholder::Nodes(ids))) => ids.iter().filter_map(|id| view.member(*id)).collect(),
@@ -264,9 +264,10 @@ fn read_target(target: &Target, field: &str) -> Option<String> {
     }
 }
 
-/// The name of the file for the keys of a node. The epoch keeps it apart from that of an earlier failover.
+/// Names the file for the keys of a node, such as `keys-1a2b3c4d-7.resp` for epoch 7. The epoch keeps the file apart from the file of an
+/// earlier failover.
 ///
-/// A replica reports the epoch of its primary. So the name has that of the node which this one will follow.
+/// A replica reports the epoch of its primary. So the name has the epoch of the primary that the node will follow.
 pub(super) fn name_file(member: &Member, view: &ClusterView) -> String {
     let primary = view.primary_of(member).unwrap_or(member);
     let heir = view.find_successor(primary).or_else(|| find_winner(view, primary));

@@ -64,7 +64,7 @@ pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, re
     }
 }
 
-/// Replaces the host of a step by its pods, and by the way in which its action is done there.
+/// Replaces the host of a step by the names of its pods, and adds how the action of the step is done in Kubernetes.
 pub(super) fn name_pods(marked: &mut MarkedStep, view: &ClusterView) {
     let Some(action) = &marked.action else { return };
     let Some(kind) = ACTION_KINDS.iter().find(|kind| kind.name == action.name) else { return };

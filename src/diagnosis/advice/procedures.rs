@@ -46,9 +46,8 @@ const TAKE_OVER: &str = "promote-without-an-election";
 const GIVE_UP: &str = "give-up-a-shard";
 pub(super) const RESTORE_KEYS: &str = "restore-keys";
 
-/// A dangerous operation.
 pub(super) struct Procedure {
-    /// The anchor of its heading.
+    /// The anchor of the procedure's heading in the page of procedures.
     pub(super) name: &'static str,
     /// Chooses the nodes and words that fill in the steps of the procedure.
     pub(super) assign_roles: fn(&Call<'_>) -> Finding,
@@ -131,7 +130,7 @@ pub fn to_anchor(heading: &str) -> String {
 /// What the earlier steps of a list have done.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The nodes of which there is a copy.
+    /// The nodes whose keys an earlier step has saved.
     pub(super) saved: BTreeSet<NodeId>,
     /// The nodes whose keys are in a file of `repair save` that no step has offered to restore yet.
     pub(super) files: Vec<NodeId>,
@@ -229,7 +228,6 @@ impl Progress {
     }
 }
 
-/// The call of a procedure.
 pub(super) struct Call<'a> {
     /// Placeholders of the caller, and code between backquotes.
     pub(super) arguments: &'a [&'a str],

@@ -88,7 +88,7 @@ fn write_description(section: &str, has_heading: bool) -> String {
     text
 }
 
-/// `None` if the step depends on the finding.
+/// Writes a step for the runbook page. Returns `None` if the step depends on the finding.
 fn write_step(step: &StepTemplate<'_>, number: usize) -> Option<String> {
     let needs_other_steps =
         step.call.is_some() || step.reconnects_nodes || step.needs_quorum || step.keeps_stopped.is_some();

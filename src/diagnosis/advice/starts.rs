@@ -11,12 +11,11 @@ const STARTS: [&str; 5] = ["start", "resume_or_start", "restart", "start_empty",
 const PLACES_ON_HOST: &str = "read the end of its log, and look for a kill in `dmesg -T`";
 const PLACES_IN_POD: &str = "read `kubectl logs --previous` and `kubectl describe pod`";
 
-/// Whether the action with this name starts a node, or may.
 pub(super) fn is_start(action: &str) -> bool {
     STARTS.contains(&action)
 }
 
-/// Adds these sentences to a step, if it starts a node.
+/// Adds to a step that starts a node where to look if the server exits, and which starts have failed already.
 pub(super) fn add_advice(marked: &mut MarkedStep, finding: &Finding, view: &ClusterView) {
     let Some(action) = marked.action.as_ref().filter(|action| is_start(action.name)) else { return };
     let text = &mut marked.step.text;

@@ -6,44 +6,43 @@ use super::effects::StepEffect;
 use crate::operations::arguments::Repair;
 use rce_cluster::model::cluster_nodes::NodeId;
 
-/// One step, which can be followed without the others in view.
+/// One step of a repair. A person can follow the step without reading the other steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
     /// What to do, in Markdown.
     pub text: String,
-    /// The commands for it, in their order.
+    /// The commands of the step, in their order.
     pub commands: Vec<ShellCommand>,
 }
 
 /// A command line, ready to copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShellCommand {
-    /// The line; empty if the step is done on a host, and the comment names it.
+    /// The command line. It is empty if the step is done on a host; `comment` then names that host.
     pub line: String,
-    /// What to know before it is run; can be empty.
+    /// What to know before the command is run; can be empty.
     pub comment: String,
 }
 
 /// A step, with what the marks in its runbook mean for a finding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MarkedStep {
-    /// The step.
     pub step: Step,
-    /// The nodes whose keys or files it can delete.
+    /// The nodes whose keys or files the step can delete.
     pub endangered: Vec<NodeId>,
-    /// The operations of `repair` from which its commands are printed, also if they are a choice.
+    /// The operations of `repair` from which the commands of the step are printed, also if the reader must choose between them.
     pub calls: Vec<Repair>,
-    /// What it does, as far as later polls must follow that.
+    /// What the step does to the cluster, as far as later polls must track that.
     pub effect: StepEffect,
-    /// What is done by hand before its commands.
+    /// What a person does on a host before the commands of the step.
     pub action: Option<HostAction>,
-    /// Whether the later steps may be followed only if all its commands have succeeded.
+    /// Whether the later steps may be followed only if all commands of this step have succeeded.
     pub must_succeed: bool,
-    /// Whether it must still be done when the finding has closed, such as a restore or setting a value back.
+    /// Whether the step must still be done when the finding has closed, such as a restore or setting a value back.
     pub outlasts_finding: bool,
-    /// The procedures that it belongs to, the outermost first.
+    /// The procedures that the step belongs to, the outermost first.
     pub procedures: Vec<&'static str>,
-    /// The position of the step in the runbook that it comes from. The steps of a procedure are shown or withheld together.
+    /// The position of the runbook's step from which this step comes. The steps of a procedure are shown or withheld together.
     pub(super) operation: usize,
 }
 
@@ -73,7 +72,7 @@ impl MarkedStep {
 pub struct HostAction {
     /// A name from the table at the end of the page of procedures.
     pub name: &'static str,
-    /// Labels of the nodes that it is done to.
+    /// Labels of the nodes that the action is done to.
     pub nodes: Vec<Arc<str>>,
 }
 
@@ -82,9 +81,9 @@ pub struct HostAction {
 pub(super) enum ActionEffect {
     /// Afterwards, the node runs and is connected.
     BringsBack,
-    /// It may start a server with its own files. Later steps cannot count on that.
+    /// The action may start a server with its own files. Later steps cannot rely on that start.
     MayStart,
-    /// It leaves a copy of the files of a server.
+    /// The action leaves a copy of the files of a server.
     CopiesFiles,
     /// Afterwards, the server does not run.
     Stops,
@@ -106,9 +105,8 @@ impl ActionEffect {
 /// The way out if a node or volume is gone permanently. Only a person can know that, so it is a decision and not a step.
 #[derive(Clone, Debug)]
 pub struct LastResort {
-    /// When to choose it and what it loses, in Markdown.
+    /// When to choose the last resort and what is lost by it, in Markdown.
     pub text: String,
-    /// Its steps.
     pub steps: Vec<MarkedStep>,
 }
 

@@ -15,7 +15,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Placeholder, role, situation};
 use rce_cluster::model::shell_quote::quote_for_shell;
 
-/// When to replace the missing nodes of a list whose runbook has no last resort.
+/// The text of the last resort that replaces missing nodes, for runbooks without a last resort of their own.
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";
 
 /// Stands in place of a resync that must wait.
@@ -27,7 +27,7 @@ const CHECK_LIVE: &str = "Check the running cluster to get the next steps";
 const WHY_LIVE: &str = "They depend on facts that pasted text does not show, such as which nodes have the keys now. If no node runs, \
                         follow the runbook.";
 
-/// A primary that comes back empty makes its replicas delete their keys.
+/// The warning not to start a failed primary. A primary that comes back empty makes its replicas delete their keys.
 const START_NOTHING: &str = ", and start no failed primary before that";
 
 /// Returns the steps for a finding with their marks, as JSON has them.
@@ -89,7 +89,8 @@ fn postpone_refused_resync(steps: &mut Vec<MarkedStep>, view: &ClusterView) {
     steps.push(MarkedStep::new(wait, operation));
 }
 
-/// The last resort of the runbook. If it has none, each list that brings back a missing node has the one that replaces it.
+/// Builds the last resort of the runbook. If the runbook has none, a list of steps that brings back a missing node gets the last resort
+/// that replaces that node.
 pub(super) fn build_last_resort(
     check: &Check,
     finding: &Finding,

@@ -8,24 +8,22 @@ const LAST_RESORT: &str = "**Last resort:** ";
 /// Begins the paragraph before the steps that end every list.
 pub const AT_THE_END: &str = "**At the end**";
 
-/// The steps for one situation.
 pub(super) struct Section<'a> {
     pub(super) steps: Vec<StepTemplate<'a>>,
     /// When to choose the last resort, and its steps.
     pub(super) last_resort: Option<(String, Vec<StepTemplate<'a>>)>,
 }
 
-/// A step with placeholders.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct StepTemplate<'a> {
-    /// Its text without the number. Of the call of a procedure, the sentences after the first one.
+    /// The text of the step without its number. If the step calls a procedure, only the sentences after the first one.
     pub(super) text: &'a str,
     pub(super) call: Option<CallTemplate<'a>>,
     /// Whether the text of the step ended with the word `REASON`.
     pub(super) takes_reason: bool,
-    /// Where it is done, if that needs access to a host.
+    /// Where the step is done, if it needs access to a host.
     pub(super) host: Option<&'a str>,
-    /// The lines of its console block, without `$`.
+    /// The lines of the step's console block, without `$`.
     pub(super) commands: Vec<&'a str>,
     pub(super) endangers: Endangered<'a>,
     pub(super) reconnects_nodes: bool,
@@ -46,7 +44,7 @@ pub(super) struct StepTemplate<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct CallTemplate<'a> {
     pub(super) name: &'a str,
-    /// Its placeholders, and its code with the backquotes.
+    /// The placeholders in the sentence, and the pieces of code with their backquotes.
     pub(super) arguments: Vec<&'a str>,
 }
 
@@ -74,7 +72,6 @@ pub(super) enum Endangered<'a> {
 }
 
 impl<'a> StepTemplate<'a> {
-    /// Whether it calls this procedure.
     pub(super) fn calls(&self, name: &str) -> bool {
         self.call.as_ref().is_some_and(|call| call.name == name)
     }
@@ -160,7 +157,6 @@ pub(super) fn find_section<'a>(templates: &'a str, situation: &str) -> Section<'
     }
 }
 
-/// Returns the numbered steps in these lines.
 pub(super) fn parse_steps<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<StepTemplate<'a>> {
     let mut steps: Vec<StepTemplate<'a>> = Vec::new();
     for line in lines {

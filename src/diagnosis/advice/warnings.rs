@@ -20,7 +20,7 @@ const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next
 const SLOTS_FIRST: &str =
     "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step.";
 
-/// The warnings that a list may still need. It has each of them at most once.
+/// The warnings that a list of steps may still need. A list has each warning at most once.
 pub(super) struct Warnings {
     /// Whether a split brain has a loser that the list does not save.
     for_split_brain: bool,

@@ -10,7 +10,7 @@ pub const OVERRIDE: &str = "To go on nevertheless, add --accept-risk.";
 /// Why an operation does nothing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// The state of the cluster forbids it. The text has the reason, and what to do instead.
+    /// The state of the cluster forbids the operation. The text has the reason, and what to do instead.
     #[error("{0}")]
     Unsafe(String),
     /// The call would do harm that its flags do not state. The text has the harm, in sentences.
@@ -26,10 +26,9 @@ pub enum Refusal {
     AmbiguousNode(String),
 }
 
-/// What an operation will do.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Announcement {
-    /// One sentence.
+    /// One sentence about the change.
     pub summary: String,
     /// The commands in their order, each with the nodes that get it.
     pub commands: Vec<(Vec<String>, String)>,
@@ -37,12 +36,11 @@ pub struct Announcement {
     pub notes: Vec<String>,
     /// What this call can lose, computed from the cluster.
     pub cautions: Vec<String>,
-    /// The cautions that its flags do not state. The call is refused for them, unless the person accepts the risk.
+    /// The cautions that the flags of the call do not state. The call is refused for them, unless the person accepts the risk.
     pub risks: Vec<String>,
 }
 
 impl Announcement {
-    /// An announcement without commands.
     pub fn new(summary: impl Into<String>) -> Self {
         Self { summary: summary.into(), ..Self::default() }
     }

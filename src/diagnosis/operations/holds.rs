@@ -37,7 +37,7 @@ impl SyncSettings {
     /// The defaults of the servers.
     const DEFAULT: Self = Self { is_diskless: true, delay: 5, max_replicas: Some(0) };
 
-    /// Takes them from the settings of a server; `None` if they are missing.
+    /// Reads the sync settings from the settings of a server; `None` if they are missing.
     pub fn from_settings<'a>(setting: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
         let number = |name| setting(name)?.parse().ok();
         Some(Self {
@@ -47,7 +47,7 @@ impl SyncSettings {
         })
     }
 
-    /// Those of a member; `None` if it has not reported them.
+    /// Reads the sync settings of a member; `None` if the member has not reported them.
     pub fn from_member(member: &Member) -> Option<Self> {
         Self::from_settings(|name| member.setting(name))
     }
@@ -57,7 +57,7 @@ impl SyncSettings {
         self.delay >= Member::SHORTEST_HOLD
     }
 
-    /// The settings with a hold.
+    /// Returns the settings that put a hold in place of these settings.
     #[must_use]
     pub fn to_held(self, view: &ClusterView) -> Self {
         let old = self.to_released(view);

@@ -70,7 +70,6 @@ pub fn hides_foreign_keys(info: &Info) -> bool {
     Feature::HiddenForeignKeys.is_in(info) == Some(true)
 }
 
-/// The numbers of the databases that have keys.
 pub fn list_databases(info: &Info) -> Vec<u32> {
     info.with_prefix("db").filter_map(|(number, _)| number.parse().ok()).collect()
 }

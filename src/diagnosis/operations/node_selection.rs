@@ -46,7 +46,7 @@ pub fn select_nodes(view: &ClusterView, names: &NodeNames) -> Selection {
     selection
 }
 
-/// Whether a member is called so. An address belongs to the node that replies there, not to one that was replaced.
+/// Whether a member has this name. An address belongs to the node that replies there, not to a node that was replaced.
 fn has_name(view: &ClusterView, member: &Member, name: &str) -> bool {
     if member.id.to_string().eq_ignore_ascii_case(name) || has_host_name(view, member, name) {
         return true;
@@ -69,8 +69,8 @@ fn has_name(view: &ClusterView, member: &Member, name: &str) -> bool {
         && (*member.label == *name || addresses.iter().flatten().any(|address| is_address(address, name)))
 }
 
-/// Whether this is the name of its pod or host, or the beginning of that name up to a dot. A pod that has lost its volume is a new
-/// node, which takes the name from the old one.
+/// Whether `name` is the name of a member's pod or host, or the beginning of that name up to a dot. A pod that has lost its volume is a new
+/// node, which takes the name from the old node.
 fn has_host_name(view: &ClusterView, member: &Member, name: &str) -> bool {
     let Some(own) = view.host_names.get(&member.id) else { return false };
     let is_meant = own.full.split_at_checked(name.len()).is_some_and(|(start, rest)| {
@@ -82,7 +82,7 @@ fn has_host_name(view: &ClusterView, member: &Member, name: &str) -> bool {
     }
 }
 
-/// Whether this is the address, its host, or the first part of its host name.
+/// Whether `name` is the whole address, its host, or the first part of its host name.
 fn is_address(address: &Address, name: &str) -> bool {
     let host = name.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(name);
     let is_ip = address.host.parse::<std::net::IpAddr>().is_ok();

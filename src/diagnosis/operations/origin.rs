@@ -30,20 +30,20 @@ pub struct Origin {
     pub server: String,
     /// Milliseconds since the Unix epoch.
     saved_at_ms: u64,
-    /// The name of its cluster, if somebody has configured one.
+    /// The name of the server's cluster, if one is configured.
     cluster: Option<String>,
-    /// The ids of the nodes of its cluster; empty for a server that is in none.
+    /// The ids of the nodes of the server's cluster; empty for a server that is in no cluster.
     nodes: Vec<String>,
     /// The replication id of the server. `offset` is its position in that history.
     replid: String,
     offset: u64,
-    /// The first and the last slot of each range of its shard. A file of version 0.7.0 lacks this field and those below.
+    /// The first and the last slot of each range of the server's shard. A file of version 0.7.0 lacks this field and those below.
     slots: Vec<(u16, u16)>,
-    /// Whether it was a replica with a link.
+    /// Whether the server was a replica with a link.
     was_linked: bool,
-    /// The counters of the nodes of its history that were not ahead of it.
+    /// The counters of the nodes that had the same replication id as the server, and no higher offset.
     counters: Vec<Counters>,
-    /// The id of its node. Files up to version 0.10.0 lack this field and the next.
+    /// The node id of the server. Files up to version 0.10.0 lack this field and the next.
     node: String,
     circumstances: Circumstances,
 }

@@ -52,14 +52,16 @@ pub fn list_endangered_nodes<'a>(view: &'a ClusterView, holders: &[Target]) -> V
     members.filter(|node| may_lose_keys(view, node)).collect()
 }
 
-/// The same nodes, with the newest copy first. That is the copy of the `named` node, unless the offsets show a newer one.
+/// Lists the nodes that would delete keys if the `holders` allowed full syncs, with the newest copy first. The `named` node comes first,
+/// unless the offsets show that another node has a newer copy.
 pub fn list_newest_first(view: &ClusterView, holders: &[Target], named: Option<NodeId>) -> Vec<NodeId> {
     let nodes = rank_replicas(view, list_endangered_nodes(view, holders));
     let is_behind = |node| nodes.iter().any(|other| is_better_copy(view, other, node));
     nodes.iter().sorted_by_key(|it| Some(it.id) != named || is_behind(it)).map(|it| it.id).collect()
 }
 
-/// Another of these nodes whose offset shows that it has a newer copy than the node with this id.
+/// Among the nodes that would delete keys if the `holders` allowed full syncs, finds one whose offset shows a newer copy than that of the
+/// node `id`.
 pub fn find_newer_copy<'a>(view: &'a ClusterView, holders: &[Target], id: NodeId) -> Option<&'a Member> {
     let node = view.member(id)?;
     let others = rank_replicas(view, list_endangered_nodes(view, holders));

@@ -17,16 +17,17 @@ pub const MIN_GROWTH: u64 = 3;
 /// Bytes of memory that a key needs in addition to its name and its value, at most.
 const KEY_OVERHEAD: u64 = 200;
 
-/// The memory that stays free for the writes of applications: the limit divided by this number, but at least `MIN_RESERVED` and
-/// at most `MAX_RESERVED`.
+/// Divisor of the memory limit that gives the memory which stays free for the writes of applications. The result is at least `MIN_RESERVED`
+/// and at most `MAX_RESERVED`. For example, a limit of 32 MiB keeps 2 MiB free, and a limit of 1 GiB keeps 4 MiB.
 const RESERVED_PART: u64 = 16;
 const MIN_RESERVED: u64 = 1 << 20;
 const MAX_RESERVED: u64 = 4 << 20;
 
-/// Counts how many of the next keys may be sent at once. `sizes` has the bytes of the name and the value of each key.
+/// Counts how many of the next keys may be sent at once. `sizes` has the bytes of the name and the value of each key. For example, a key of
+/// 1000 bytes takes at most 100,200 bytes of memory, so nine such keys certainly fit into 1 MB.
 ///
-/// If not even the first key certainly fits, that key may still be sent alone. For that, it must fit when its size is multiplied
-/// by `growth`, the factor that earlier keys have shown.
+/// If not even the first key certainly fits, that key may still be sent alone. For that, it must fit when its size is multiplied by
+/// `growth`, the factor that earlier keys have shown.
 pub fn count_fitting(memory: MemoryUse, sizes: &[u64], growth: u64) -> usize {
     let Some((limit, room)) = memory.limit.zip(memory.measure_room()) else { return sizes.len() };
     let room = room.saturating_sub((limit / RESERVED_PART).clamp(MIN_RESERVED, MAX_RESERVED));
@@ -41,9 +42,9 @@ pub fn count_fitting(memory: MemoryUse, sizes: &[u64], growth: u64) -> usize {
 /// What further keys would do to a server that has no room for them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Overflow {
-    /// It is a cache that evicts keys anyway.
+    /// The server is a cache that evicts keys anyway.
     Usual(String),
-    /// It would begin to evict keys, or to refuse writes.
+    /// The server would begin to evict keys, or to refuse writes.
     Harmful(String),
 }
 

@@ -10,20 +10,19 @@ use rce_cluster::shard::{Presence, Votes};
 /// Where the keys of a slot belong.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
-    /// To its owner.
+    /// The keys belong to the owner of the slot.
     Owner(Target),
     /// The slot is open. A key that the owner lacks belongs to the target, which needs `ASKING`.
     Moving {
         /// The node that still owns the slot.
         owner: Target,
-        /// The node that imports it.
+        /// The node that imports the slot.
         target: Target,
     },
-    /// Nowhere now, for this reason.
+    /// No node can take the keys at the moment. The value is the reason.
     Blocked(String),
 }
 
-/// The routes of all slots.
 pub struct Routes {
     routes: Vec<Route>,
     /// For each slot, an index into `routes`.
@@ -31,7 +30,6 @@ pub struct Routes {
 }
 
 impl Routes {
-    /// The routes in this poll.
     pub fn from_view(view: &ClusterView) -> Self {
         let unowned = Route::Blocked("no node owns the slot of a key".to_owned());
         let mut this = Self { routes: vec![unowned], by_slot: vec![0; SLOT_COUNT.into()] };
@@ -63,7 +61,6 @@ impl Routes {
         self.routes.push(route);
     }
 
-    /// The route of a slot.
     pub fn find(&self, slot: u16) -> &Route {
         &self.routes[self.by_slot[usize::from(slot)]]
     }

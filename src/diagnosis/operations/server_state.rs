@@ -8,26 +8,25 @@ use rce_cluster::shard::{FLUSHES, is_loss};
 /// What an operation relies on, in addition to the process of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reliance {
-    /// Only the process, which must not restart.
+    /// The operation relies only on the process, which must not restart.
     Process,
-    /// Its dataset. The operation changes its role.
+    /// The operation relies on the dataset of the server, and changes its role.
     Keys,
-    /// Its role, and that nobody flushes it. The operation takes keys away from it.
+    /// The operation relies on the role of the server, and on nobody flushing it. The operation takes keys away from the server.
     Role,
-    /// Its role and its dataset.
+    /// The operation relies on both the role and the dataset of the server.
     RoleAndKeys,
 }
 
-/// A server at one moment.
 #[derive(Clone, Debug)]
 pub struct ServerState {
     pub info: Info,
-    /// Its calls of `FLUSHALL` and `FLUSHDB`; `None` if it does not report them.
+    /// The server's calls of `FLUSHALL` and `FLUSHDB`; `None` if it does not report them.
     flushes: Option<u64>,
 }
 
 impl ServerState {
-    /// `commands` is the reply to `INFO commandstats`.
+    /// Creates the state from the replies of a server. `commands` is the reply to `INFO commandstats`.
     pub fn new(info: Info, commands: Option<&Info>) -> Self {
         let counted = commands.filter(|commands| commands.with_prefix("cmdstat_").next().is_some());
         let flushes = counted.map(|commands| {
@@ -51,7 +50,7 @@ impl ServerState {
         self.flushes.is_some_and(|flushes| flushes > 0)
     }
 
-    /// The keys that it has evicted since an earlier moment.
+    /// Counts the keys that the server has evicted since `before`.
     pub fn count_evicted_since(&self, before: &Self) -> u64 {
         self.measure_growth(before, "evicted_keys")
     }

@@ -124,8 +124,8 @@ fn remove_older_copies<'a>(view: &ClusterView, nodes: &[&'a Member]) -> Vec<&'a 
     kept
 }
 
-/// The comment on the restore of a node; empty if no other `offered` copy is of its shard. A restore overwrites nothing, so an older
-/// copy must not come first.
+/// Writes the shell comment for the restore of a node; empty if no other `offered` copy is from the same shard. A restore overwrites
+/// nothing, so an older copy must not be restored first.
 fn write_remark(node: &Member, offered: &[&Member]) -> String {
     if !offered.iter().any(|other| has_same_primary(other, node)) {
         return String::new();
@@ -133,7 +133,6 @@ fn write_remark(node: &Member, offered: &[&Member]) -> String {
     format!("Caution: only if {node} had the newest copy of its shard; rejoin reports an older copy")
 }
 
-/// Whether these are two replicas of one primary.
 fn has_same_primary(one: &Member, other: &Member) -> bool {
     one.id != other.id && one.primary.is_some() && one.primary == other.primary
 }

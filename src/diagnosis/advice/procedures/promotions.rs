@@ -229,7 +229,7 @@ fn list_cut_off_keepers<'a>(call: &Call<'a>, owners: &[&Member]) -> Vec<&'a Memb
     keepers
 }
 
-/// Whether a replica is silent on the host or in the zone that the person gives up.
+/// Whether a replica is silent on the host or in the zone that the person has declared dead.
 fn is_in_dead_place(call: &Call<'_>, replica: &Member) -> bool {
     let view = call.view;
     let host = find_host(call.view, replica);

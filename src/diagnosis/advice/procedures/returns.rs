@@ -106,7 +106,7 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         .zip(winners)
         .chain(list(&single, role::RESCUED).into_iter().zip(list(&single, role::HOLDING)));
 
-    // The command finds the right pairs itself. It needs each node and each primary at least once.
+    // The command finds the right pairs of node and primary itself. It only needs each node and each primary at least once.
     let mut named = BTreeSet::new();
     let mut rescued = Vec::new();
     let mut holding = Vec::new();

@@ -135,7 +135,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     // machine.
     let announced = owner.own_row().and_then(|row| row.address.as_ref());
     let announced = announced.filter(|announced| Some(*announced) != owner.announced_address.as_ref());
-    // Gossip does not bring an address back, so every peer needs it.
+    // Gossip does not bring a lost address back, so the steps must give the address to every peer.
     let finding = finding.in_situation("peers_without_the_address").with_nodes("PEER", peers);
     Some(finding.with_optional_evidence("announces", announced.map(ToString::to_string)))
 }

@@ -10,7 +10,7 @@ use rce_cluster::model::address::{Address, Target};
 
 /// Announced addresses that the exporter does not reach.
 pub(in crate::checks) struct InternalAddresses {
-    /// The line of the configuration that maps them.
+    /// The `address_map` line of the configuration that maps the announced addresses to reachable ones.
     pub(super) address_map: String,
     /// Whether no node replies at the address that it announces.
     pub(in crate::checks) concerns_all: bool,
@@ -63,7 +63,7 @@ impl InternalAddresses {
         })
     }
 
-    /// Adds the situation, and the line to paste.
+    /// Gives a finding the situation `internal_addresses`, and adds the line for the configuration as evidence.
     pub(in crate::checks) fn describe(&self, finding: Finding) -> Finding {
         finding.in_situation("internal_addresses").with_evidence("configuration", self.address_map.clone())
     }
@@ -73,7 +73,7 @@ fn is_replicating(node: &Member) -> bool {
     node.is_link_up() || node.replication().is_some_and(|own| !own.replicas.is_empty())
 }
 
-/// The exporter is outside of the nodes' network.
+/// Returns the note that the exporter is outside of the nodes' network, if it is.
 pub(in crate::checks) fn note_outside(context: &Context<'_>) -> Option<Note> {
     let summary = format!(
         "the nodes reach each other at addresses that the exporter does not reach; add to its cluster: {}",

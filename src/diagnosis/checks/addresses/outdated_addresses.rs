@@ -6,7 +6,6 @@ use rce_cluster::model::address::Address;
 
 /// A live node with a new address that some peers do not know.
 pub(in crate::checks) struct OutdatedAddress<'a> {
-    /// The node that has the new address.
     pub(in crate::checks) member: &'a Member,
     /// The address at which peers look for it.
     pub(in crate::checks) outdated: &'a Address,

@@ -14,7 +14,6 @@ use rce_cluster::model::impact::Impact;
 /// The code of the note, and of the risk in the answer of `ok-to-stop`.
 pub const OWN_ADDRESS_DIFFERS: &str = "own_address_differs";
 
-/// The two addresses of a node.
 struct Difference<'a> {
     own: &'a Address,
     /// A peer that is connected to the node, with its row and its address of the node.

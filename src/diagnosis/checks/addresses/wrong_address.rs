@@ -13,20 +13,17 @@ const CLIENT_TLS_PORT: &str = "cluster-announce-client-tls-port";
 
 /// An address that a live node announces, and where clients do not reach it.
 pub(in crate::checks) struct WrongAddress<'a> {
-    /// The announced address.
     pub(in crate::checks) announced: &'a Address,
     /// Where the node replies to the exporter, if it does.
     pub(in crate::checks) replies_at: Option<&'a Target>,
     /// Why connections to the announced address fail; `None` if another node replies there.
     pub(in crate::checks) error: Option<&'a QueryError>,
-    /// The setting for the announced port.
     port_setting: &'static str,
-    /// The setting for the announced host.
     host_setting: &'static str,
 }
 
-/// Whether a live node announces a wrong address because of its settings. If its replicas are connected to it, the address
-/// is right, and the fault is between the exporter and the node. That does not hold for an address that only clients use.
+/// Finds the wrong address that a live node announces because of its settings. If the replicas of the node are connected to it, the address
+/// is right, and the fault is between the exporter and the node. Connected replicas prove nothing about an address that only clients use.
 pub(in crate::checks) fn find_wrong_address<'a>(
     context: &Context<'_>,
     member: &'a Member,

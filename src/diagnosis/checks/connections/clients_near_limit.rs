@@ -57,8 +57,8 @@ fn describe_full_node(context: &Context<'_>, finding: Finding, member: &Member) 
     with_higher_limit(context, finding, member).in_situation("full")
 }
 
-/// Adds the changes that double `maxclients` of a node. They concern its whole shard, because a failover brings its clients to a
-/// replica. No node gets a lower limit than it has.
+/// Adds the changes that double `maxclients` of a node. The whole shard is changed, because a failover brings the clients to a replica. No
+/// node gets a lower limit than it has: if the node has 10,000 and its replica 30,000, both get 30,000.
 pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
     let nodes = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
         Some(_) => context.nodes_of_shard(member).iter().map(|node| node.member).collect(),

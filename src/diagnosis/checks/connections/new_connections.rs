@@ -8,7 +8,6 @@ use rce_trackers::connections::{NewConnections, OTHER_EXPORTERS, Standstill};
 /// Number of probes in a row that must have failed. A single one may have met a lost packet or a restart.
 const MIN_FAILURES: u32 = 2;
 
-/// Why a new connection to a node failed.
 #[derive(Clone, Copy)]
 pub(in crate::checks) struct ConnectFailure<'a> {
     pub(in crate::checks) error: &'a QueryError,
@@ -20,11 +19,10 @@ pub(in crate::checks) struct ConnectFailure<'a> {
 pub(in crate::checks) enum ConnectionRefusal {
     /// The node's certificate has expired, also by the clock of the servers.
     CertificateExpired,
-    /// The node can open no more files.
     NoDescriptors,
-    /// The node is at `maxclients`, and rejects so many connections of other clients per second.
+    /// The node is at `maxclients`. The value is the number of connections of other clients that it rejects per second.
     LimitReached(f64),
-    /// The node is in protected mode, and rejects so many connections of other clients per second.
+    /// The node is in protected mode. The value is the number of connections of other clients that it rejects per second.
     ProtectedMode(f64),
     /// Clients used to connect all the time, and no connection arrives any more.
     NothingArrives(Standstill),

@@ -285,7 +285,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let when = context.view.format_time(loss.held_until);
     let range =
         if slots.ranges().len() > 3 { format!("{} slots", slots.len()) } else { format!("slots {slots}") };
-    // The slots may have returned to their old owner since, or have no owner now.
+    // The slots may have returned to their old owner since the loss, or may have no owner.
     let others = owners.iter().filter(|owner| owner.id != *old_owner).join(", ");
     let target = if others.is_empty() { String::new() } else { format!("They went to {others}. ") };
     let headline = format!("Data lost: {range} left {old_label} without their keys.");
@@ -309,8 +309,8 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         .with_nodes(role::OWNER, owners)
 }
 
-/// The other nodes of the shard that may still have the keys, the best first. One that does not reply may have them in
-/// its memory or its files, unless it was seen to copy the loss.
+/// Finds the other nodes of the shard that may still have the lost keys, the best first. A node that does not reply may have the keys in
+/// its memory or its files, unless it was seen to copy the emptied primary.
 fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Vec<&'a Member> {
     let mut copies = Vec::new();
     for member in context.view.members.iter().filter(|member| member.id != owner.id) {

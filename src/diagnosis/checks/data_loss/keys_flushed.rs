@@ -33,7 +33,6 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 /// A shard with its largest flush.
 struct FlushedShard<'a> {
-    /// The present primary of the shard.
     owner: &'a Member,
     flush: &'a Flush,
     copies: Copies<'a>,

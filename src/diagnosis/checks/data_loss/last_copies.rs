@@ -185,7 +185,8 @@ pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member
     copy == LastCopy::Probable || (copy == LastCopy::Unknown && !is_old)
 }
 
-/// Whether a node must not simply rejoin: there is evidence that it has such keys, or it is a former primary that may have some.
+/// Whether a node must not simply rejoin. That is so if evidence shows that the node has keys which no other node has, or if it is a former
+/// primary that may have such keys.
 pub(in crate::checks) fn needs_protection(context: &Context<'_>, node: &Member) -> bool {
     let copy = judge_last_copy(context, node);
     copy == LastCopy::Probable || (copy == LastCopy::Unknown && node.is_primary())
@@ -210,7 +211,7 @@ pub(in crate::checks) fn find_primary_with_loss<'a>(
 
 /// Whether a primary is empty after a flush, or has started without a file since a replica that is down last replied.
 fn was_emptied_since_failure(context: &Context<'_>, primary: &Member, replica: &Member) -> bool {
-    /// Servers count their uptime in whole seconds.
+    /// Seconds by which an uptime can be wrong, because servers count it in whole seconds.
     const ROUNDING: f64 = 1.0;
 
     if primary.keys() == Some(0) && primary.has_run_flush() {

@@ -49,7 +49,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             continue;
         }
 
-        // The count of its primary decides for a replica that has copied it.
+        // If a replica has copied its primary, the key count of that primary decides.
         let has_copied = context.view.primary_of(member).is_some_and(|it| it.is_followed_by(member));
         if orphans.confirmations >= confirmations && !has_copied {
             findings.extend(build_finding(context, member, orphans));
@@ -143,7 +143,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         return Some(finding.in_situation("node_has_become_a_replica"));
     }
 
-    // Hidden keys can be in any slot of another node.
+    // If the server hides its orphaned keys, they can be in any slot that the node does not own.
     let slots = found_in.non_empty().unwrap_or_else(|| SlotSet::all().difference(&member.slots));
     // The copy also has the keys of the node's own slots, so only the orphaned keys are offered for a restore.
     let finding = finding.with_word("SLOTS", slots.to_argument()).with_nodes(role::NOT_RESTORED, [member]);

@@ -50,7 +50,9 @@ struct EndedOutage<'a> {
     finding: &'a mut Finding,
 }
 
-/// The failovers of one outage stay one problem when their old primaries are back. The steps look for the cause on the first of them.
+/// Joins the failovers of one outage into one problem after their old primaries are back. Failovers belong together if they have the same
+/// situation and follow each other within the node timeout, or within 1.5 poll intervals if that is longer. The steps look for the cause on
+/// the first old primary.
 fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
     let view = context.view;
     let mut failovers = Vec::new();
@@ -93,7 +95,7 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
 /// Most handovers of a shard that count as planned work: one before a restart, and one back.
 const MAX_PLANNED_HANDOVERS: usize = 2;
 
-/// Seconds after a requested failover in which a stop of the old primary belongs to it.
+/// Seconds after a requested failover within which a stop of the old primary counts as part of the same planned work.
 const MAX_STOP_DELAY: f64 = 60.0;
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -24,7 +24,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["shard_domain_failures_survived"],
 };
 
-/// Nodes by host or by availability zone.
 type MembersByDomain<'a> = BTreeMap<&'a str, Vec<&'a Member>>;
 
 /// Whether the `away` nodes explain the finding. A shard whose other copy is away has all remaining nodes in one place. The risk is

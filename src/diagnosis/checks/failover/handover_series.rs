@@ -15,10 +15,10 @@ use rce_trackers::failover::{Failover, HandoverRequests};
 
 const MIN_REQUESTS: u64 = 5;
 
-/// One handover comes before a planned restart, and one goes back.
+/// The requests for a handover that one planned restart explains: one before the restart, and one to hand the slots back.
 const REQUESTS_PER_RESTART: u64 = 2;
 
-/// A single change of the roles may be the success of a handover that was tried again and again.
+/// The fewest role changes in a series. A single change may be the success of one handover that was tried again and again.
 const MIN_ROLE_CHANGES: usize = 2;
 
 /// Longest time between two requests of a series.
@@ -32,7 +32,6 @@ const MIN_TIME_TO_END: Duration = seconds(30);
 /// Longest time for which one request pauses the writes.
 const MAX_HANDOVER_TIME: Duration = seconds(10);
 
-/// The repeated handovers of one shard.
 pub(in crate::checks) struct HandoverSeries<'a> {
     pub(in crate::checks) shard: &'a Arc<str>,
     pub(in crate::checks) requests: u64,

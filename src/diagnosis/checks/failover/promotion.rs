@@ -1,4 +1,5 @@
-//! The replicas that a finding offers in place of a primary. `shard` judges and ranks them; here the history is added.
+//! Chooses the replicas that a finding offers in place of a primary. The module `shard` judges and ranks the replicas, and this module adds
+//! what earlier polls have shown.
 
 use crate::checks::framework::remembered::{find_unstable_link, has_lacked_keys};
 use crate::checks::node_states::seconds_since_any_pong;
@@ -12,7 +13,7 @@ use rce_cluster::shard::{
 /// Seconds by which the last pongs of two nodes differ although both failed together.
 const PONG_SPREAD: f64 = 5.0;
 
-/// The default of `repl-ping-replica-period`: a link that works is idle for at most so many seconds.
+/// The default of `repl-ping-replica-period`, in seconds. A link that works is never idle for longer.
 const PING_PERIOD: u64 = 10;
 
 /// The replicas of a failed primary that reply and could be promoted. Replicas without keys are left out, because their promotion
@@ -30,7 +31,6 @@ pub(in crate::checks) struct Candidates<'a> {
 }
 
 impl Candidates<'_> {
-    /// Adds the lists as evidence.
     pub(in crate::checks) fn add_evidence(&self, finding: Finding) -> Finding {
         finding
             .with_list("replicas_with_keys", self.with_keys.iter().chain(&self.indirect))

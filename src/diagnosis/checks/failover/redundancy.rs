@@ -97,7 +97,6 @@ fn list_electable_replicas<'a>(context: &Context<'a>, owner: &Member) -> Option<
     Some(successors)
 }
 
-/// The host or zone of a node, if it is known.
 fn find_place<'a>(context: &Context<'a>, member: &'a Member, domain: &str) -> Option<&'a str> {
     if domain == "zone" {
         return member.availability_zone();

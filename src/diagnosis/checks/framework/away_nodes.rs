@@ -10,7 +10,7 @@ use rce_cluster::model::finding::Finding;
 pub struct AwayNodes<'a> {
     pub(in crate::checks) view: &'a ClusterView,
     pub(in crate::checks) ids: BTreeSet<NodeId>,
-    /// By index of the member.
+    /// Whether each member is away, by the index of the member.
     pub(in crate::checks) is_away: Vec<bool>,
 }
 
@@ -19,7 +19,7 @@ impl<'a> AwayNodes<'a> {
         Self { view, is_away: view.members.iter().map(|node| ids.contains(&node.id)).collect(), ids }
     }
 
-    /// The nodes, in the order of their labels.
+    /// The nodes that are away, in the order of their labels.
     pub(in crate::checks) fn list(&self) -> impl Iterator<Item = &'a Member> + Clone {
         self.view.members.iter().zip(&self.is_away).filter_map(|(node, is_away)| is_away.then_some(node))
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;
 
-/// Each value is computed on first use, by the function that answers the question.
+/// The cached answers of one poll. Each value is computed on first use, by the function that answers the question.
 #[derive(Default)]
 pub(in crate::checks) struct AnswerCache {
     /// The slots that working primaries refuse while others are uncovered.
@@ -18,7 +18,7 @@ pub(in crate::checks) struct AnswerCache {
     /// The number of nodes with `tls-cluster yes`, and the number of nodes that report the setting.
     pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
     pub(in crate::checks) last_copies: ByNode<LastCopy>,
-    /// The roles that the keys of a node give it in every finding.
+    /// The roles that a node has in every finding because of the keys that it may have.
     pub(in crate::checks) copy_roles: ByNode<Vec<&'static str>>,
     /// The further roles of a node whose keys the steps save, and the words on what a restore gains and brings back.
     pub(in crate::checks) saves: ByNode<(Vec<&'static str>, String)>,
@@ -28,7 +28,6 @@ pub(in crate::checks) struct AnswerCache {
     pub(in crate::checks) pong_ages: OnceCell<Vec<(NodeId, Option<f64>)>>,
 }
 
-/// One answer for each node.
 pub(in crate::checks) struct ByNode<T>(RefCell<BTreeMap<NodeId, T>>);
 
 impl<T> Default for ByNode<T> {
@@ -54,7 +53,7 @@ pub(in crate::checks) enum LastCopy {
     No,
     /// The exporter has not seen the node before it failed, or lost its link.
     Unknown,
-    /// There is evidence that the node has such keys.
+    /// There is evidence that the node has keys which no other node has.
     Probable,
 }
 

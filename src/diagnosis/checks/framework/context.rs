@@ -31,7 +31,7 @@ pub struct Context<'a> {
     pub expect: &'a Expect,
     /// Time between polls.
     pub interval: Duration,
-    /// The other configured clusters: name and node ids. Those that have no node of this view may be left out.
+    /// The name and the node ids of each other configured cluster. Clusters that share no node with this view may be left out.
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
     /// How the checks are configured.
     overrides: &'a BTreeMap<String, CheckSettings>,
@@ -44,7 +44,7 @@ pub struct Context<'a> {
     pub(in crate::checks) cache: AnswerCache,
 }
 
-/// Counts the voting primaries with a node table in this poll, and all. If no primary owns slots, all primaries count as
+/// Counts the voting primaries with a node table in this poll, and all voting primaries. If no primary owns slots, all primaries count as
 /// voters, so that a cluster without slots can be evaluated.
 fn count_voters(view: &ClusterView) -> (usize, usize) {
     let mut voters = view.voting_primaries().collect_vec();
@@ -117,7 +117,7 @@ impl<'a> Context<'a> {
         Self::new(view, previous, history, limits, expect, Duration::ZERO, &[])
     }
 
-    /// The same context with another previous poll.
+    /// Returns a copy of this context with another previous poll.
     pub(in crate::checks) fn with_previous<'b>(&'b self, previous: &'b PreviousPoll) -> Context<'b> {
         let Self { view, history, limits, expect, interval, other_clusters, overrides, .. } = *self;
         Context::new(view, previous, history, limits, expect, interval, other_clusters)
@@ -157,7 +157,7 @@ impl<'a> Context<'a> {
         self.previous.view.is_none()
     }
 
-    /// A time as evidence.
+    /// Converts a time into a value for the evidence of a finding.
     pub(in crate::checks) fn time(&self, at: MonotonicTime) -> EvidenceValue {
         EvidenceValue::Time(self.view.wall_clock.to_wall_time(at).as_seconds())
     }

@@ -11,7 +11,7 @@ pub struct SettingsUse {
     pub still_finds: &'static str,
     /// When the check is unknown, unless it fires.
     pub unknown_when: &'static str,
-    /// Whether a clear result would be a guess.
+    /// Whether a clear result would be a guess in this view, because the settings are not known.
     pub(in crate::checks) is_clear_a_guess: fn(&ClusterView) -> bool,
 }
 

@@ -31,7 +31,6 @@ pub enum Clearing {
 /// What a check has to do with the `cluster_state` in a pasted CLUSTER INFO.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterStateUse {
-    /// The check has nothing to do with the state.
     Unrelated,
     /// The findings of the check explain why a node reports `fail`.
     ExplainsFail,

@@ -16,13 +16,13 @@ use rce_trackers::requests::{NodeRequests, OwnerRate};
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Remembered<T> {
-    /// An earlier poll showed it.
+    /// An earlier poll has shown the fact.
     Seen {
         value: T,
-        /// Seconds since that poll.
+        /// Seconds since the poll that has shown the fact.
         age: f64,
     },
-    /// No poll that the exporter remembers has shown it.
+    /// No poll that the exporter remembers has shown the fact.
     NeverSeen,
 }
 
@@ -96,7 +96,8 @@ pub(in crate::checks) fn last_persistence(context: &Context<'_>, id: NodeId) -> 
     remember(context, context.history.persistence.get(&id).copied().zip(seen_at))
 }
 
-/// How old the RDB file and the keys of a node were at its last reply. It is known only while the node or its primary does not reply.
+/// How old the RDB file and the keys of a node were at its last reply. The ages are known only while the node or its primary does not
+/// reply.
 pub(in crate::checks) fn find_copy_times(context: &Context<'_>, id: NodeId) -> Option<CopyTimes> {
     context.history.times.nodes.copy_times.get(&id).copied()
 }
@@ -228,7 +229,7 @@ pub(in crate::checks) fn last_owners(context: &Context<'_>) -> Remembered<()> {
     remember(context, context.history.times.slots_served.map(|at| ((), at)))
 }
 
-/// The slots of which a node is the last known owner. It is kept only while some slots are unassigned.
+/// The slots of which a node is the last known owner. The history keeps them only while some slots are unassigned.
 pub(in crate::checks) fn last_owned_slots<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a SlotSet> {
     remember(context, context.history.times.owned_slots.get(&id).map(|(slots, at)| (slots, *at)))
 }

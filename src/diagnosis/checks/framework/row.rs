@@ -46,16 +46,16 @@ pub struct Check {
     pub sources: &'static [Source],
     /// Evaluates the check.
     pub evaluate: fn(&Context<'_>) -> CheckState,
-    /// The keys below `limits` that it reads, and `expect` if it reads that section.
+    /// The keys below `limits` that the check reads, and `expect` if it reads that section.
     #[doc(hidden)]
     pub limits: &'static [&'static str],
-    /// The metrics that show its problem, without the prefix `rediscluster_`.
+    /// The metrics that show the problem of the check, without the prefix `rediscluster_`.
     #[doc(hidden)]
     pub metrics: &'static [&'static str],
-    /// Whether commands of clients fail or wait while it fires. Among checks of one priority, these come first.
+    /// Whether commands of clients fail or wait while the check fires. Among checks of one priority, such checks come first.
     #[doc(hidden)]
     pub hurts_clients: bool,
-    /// What happens to requests while it fires, even if none is known to fail.
+    /// What happens to requests while the check fires, even if no request is known to fail.
     #[doc(hidden)]
     pub uncounted_harm: UncountedHarm,
     #[doc(hidden)]
@@ -86,7 +86,7 @@ pub struct CauseRules {
     pub has_own_cause: fn(&Finding, &Check) -> bool,
     /// Whether the alert of the check reports that the nodes of its findings have failed.
     pub reports_failed_nodes: bool,
-    /// What the findings are about. It limits which changes are shown with them.
+    /// What the findings are about. The symptom limits which recent changes are shown with the findings.
     pub symptom: Symptom,
 }
 
@@ -109,7 +109,7 @@ pub struct AlertRules {
     /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
     /// inhibit the other. They share a group in Alertmanager.
     pub shares_page_with: Option<&'static str>,
-    /// The check that reports the same problem from a lower limit on. They share a group in Alertmanager, so that a problem which
+    /// The check that reports the same problem from a lower limit on. Both checks share a group in Alertmanager, so that a problem which
     /// grows stays one incident.
     pub escalates: Option<&'static str>,
     /// Whether the check reports shards without a live node. Exporters can name such a shard differently, so the alert rule renames
@@ -190,14 +190,14 @@ impl Inputs {
 /// What the findings of a check are about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Symptom {
-    /// Clients wait. Work that takes little time is a coincidence then.
+    /// Clients wait. Work on the node that takes little time does not count as a cause of that.
     Slowness,
-    /// A replica lacks data. Forks and syncs follow from that.
+    /// A replica lacks data. Forks and syncs are consequences of that, and not causes.
     Replication,
     Other,
 }
 
-/// Harm to clients that the share of failed requests lacks: the values of `rediscluster_uncounted_harm`.
+/// Harm to clients that the share of failed requests does not show: the values of `rediscluster_uncounted_harm`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UncountedHarm {
     Nothing = 0,

@@ -3,12 +3,9 @@
 use crate::checks::prelude::*;
 use rce_cluster::shard::find_harm;
 
-/// A new value for a setting of one node.
 #[derive(Clone, Debug)]
 pub(in crate::checks) struct SettingChange<'a> {
-    /// The node.
     pub(in crate::checks) node: &'a Member,
-    /// Name of the setting.
     pub(in crate::checks) setting: &'static str,
     /// The new value, quoted for the shell where needed.
     pub(in crate::checks) value: String,
@@ -61,7 +58,6 @@ pub(in crate::checks) fn read_size(node: Node<'_>, setting: &str) -> Option<u64>
     read_setting(node.member, setting)?.parse().ok()
 }
 
-/// Gives a setting the same value on all of these nodes.
 pub(in crate::checks) fn change_on_all<'a>(
     nodes: &[Node<'a>],
     setting: &'static str,

@@ -2,7 +2,6 @@
 
 use crate::checks::prelude::*;
 
-/// Two primaries that claim the same slots.
 pub(in crate::checks) struct Claimants<'a> {
     pub(in crate::checks) winner: &'a Member,
     pub(in crate::checks) loser: &'a Member,

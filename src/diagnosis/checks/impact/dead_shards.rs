@@ -4,7 +4,6 @@ use crate::checks::prelude::*;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::shard::is_dead_shard;
 
-/// The most primaries that are named.
 const MAX_NAMED: usize = 3;
 
 /// The words about shards without any live node. Neither part has a full stop.

@@ -26,7 +26,6 @@ const NO_ROOM: f64 = 0.7;
 /// Bytes per read or write from which the size of requests or replies costs more than their number.
 const LARGE_BYTES: f64 = 16_000.0;
 
-/// Why a node is busy.
 pub(in crate::checks) struct LoadCause {
     /// A part of a sentence: `GET takes 60 % of its time (950/s, before 20/s)`.
     pub(in crate::checks) text: String,
@@ -44,7 +43,6 @@ impl LoadCause {
     }
 }
 
-/// The load of a node.
 pub(in crate::checks) fn find_load<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a NodeLoad> {
     context.history.loads.get(node.index)
 }

@@ -37,8 +37,8 @@ pub(in crate::checks) fn with_load_evidence(
         .with_evidence("sent_per_second", Bytes(time.traffic.bytes_sent as u64))
 }
 
-/// Adds the clients in the slow log of a node within so many seconds. Their names are never part of a summary, which reaches
-/// metrics, logs and state files.
+/// Adds the clients in the last `seconds` of a node's slow log to the evidence. The names of clients are never part of a summary, because a
+/// summary reaches metrics, logs and state files.
 pub(in crate::checks) fn with_slow_clients(
     context: &Context<'_>,
     finding: Finding,

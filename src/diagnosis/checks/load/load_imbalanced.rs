@@ -38,7 +38,6 @@ const SLOTS_IN_SUMMARY: usize = 3;
 const MEMORY: &str = "memory";
 const COMMANDS: &str = "commands";
 
-/// A kind of load that is compared.
 struct LoadKind {
     name: &'static str,
     /// Differences are ignored if the mean is below this value.
@@ -82,7 +81,6 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .or_unknown(find_missing_rates(context))
 }
 
-/// One kind of load that is too high on one node.
 struct HighLoad<'a> {
     node: Node<'a>,
     name: &'static str,

@@ -26,7 +26,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 pub(super) const SOURCES: &[Source] = &[Source::Info("used_cpu_user_main_thread")];
 
-/// One finding for each saturated node that `is_reported`.
+/// Returns one finding for each saturated node that passes the filter `is_reported`.
 pub(super) fn evaluate_saturation(
     context: &Context<'_>,
     is_reported: fn(Node<'_>, &NodeLoad) -> bool,

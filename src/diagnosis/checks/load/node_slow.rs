@@ -285,7 +285,7 @@ fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
         return None;
     }
 
-    // The page for the stalls names the disk itself.
+    // The alert about the stalls names the disk itself.
     let stall = find_stall_since(context, node.member.id, context.view.polled_at.minus(RECENT_STALL));
     if stall.is_some_and(|stall| stall.cause == StallCause::Disk) && pages_for_stalls(context, node.member) {
         return None;

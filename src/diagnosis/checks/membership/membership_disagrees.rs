@@ -17,7 +17,7 @@ use rce_cluster::model::cluster_nodes::NodeTable;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::node_snapshot::ConnectedReplica;
 
-/// A replica acknowledges once a second.
+/// Seconds without an acknowledgement after which a replica counts as silent. A replica acknowledges once a second.
 const SILENT_SECONDS: u64 = 2;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -107,7 +107,7 @@ fn build_finding(
     );
     let details = differences.join(" ");
 
-    // One node that meets a forgotten one tells the others about it.
+    // It is enough that one node meets a forgotten node, because gossip then introduces that node to the others.
     let (forgotten, learner) = if extra.iter().any(|member| member.is_up()) {
         (&extra, usual.iter().find(|member| member.is_up()))
     } else {

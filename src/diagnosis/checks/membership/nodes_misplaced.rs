@@ -44,7 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         findings.push(finding.with_evidence("returned_at", context.time(*at)));
     }
 
-    // Nodes without slots may have the keys of uncovered ones.
+    // Nodes without slots may have the keys of uncovered slots.
     if view.coverage.count_uncovered() > 0 {
         return Unknown(context.find_no_majority().unwrap_or_else(|| "slots are uncovered".to_owned()));
     }

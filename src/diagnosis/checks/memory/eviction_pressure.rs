@@ -45,7 +45,6 @@ const COLLAPSE_DECREASE: f64 = 0.25;
 /// The reads that must show a collapse. With 200 reads, [`COLLAPSE_DECREASE`] is seven standard deviations.
 const COLLAPSE_READS: f32 = 200.0;
 
-/// A hit rate that is lower than an earlier one.
 struct FallenHitRate {
     hit_rate: f64,
     before: f64,

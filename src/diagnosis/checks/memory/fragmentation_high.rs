@@ -32,7 +32,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_memory_fragmentation_ratio", "node_memory_fragmentation_bytes"],
 };
 
-/// Evaluates all nodes with this limit of the ratio.
 pub(super) fn evaluate_with_limit(context: &Context<'_>, limit: f64) -> CheckState {
     context.evaluate_nodes(|context, node| evaluate_node(context, node, limit))
 }
@@ -42,7 +41,8 @@ pub(in crate::checks) fn is_loading_or_forking(node: Node<'_>) -> bool {
     ["loading", "async_loading"].iter().any(|field| node.text(field) == Some("1")) || node.has_child_process()
 }
 
-/// The wasted bytes above which the ratio of a node counts, if it uses so many bytes.
+/// Computes the wasted bytes above which the fragmentation ratio of a node counts. `used` is the used memory of the node. For example, with
+/// `fragmentation_bytes` of 100 MB and a `fragmentation_used_ratio` of 0.1, a node that uses 4 GB must waste more than 400 MB.
 pub fn compute_fragmentation_limit(limits: &Limits, used: f64) -> f64 {
     (limits.fragmentation_bytes as f64).max(limits.fragmentation_used_ratio * used)
 }

@@ -1,11 +1,12 @@
-//! Says what grows in the memory of a primary: buffers, the number of keys, the keys without a TTL, or the size of the keys.
+//! Names what grows in the memory of a primary: buffers, the number of keys, the keys without a TTL, or the size of the keys.
 
 use crate::checks::framework::remembered::memory_before_growth;
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_with_commas;
 use rce_trackers::node_states::Contents;
 
-/// Adds what explains at least half of the last growth. Against ever more small keys, it does not help to find the largest.
+/// Adds to a finding what explains at least half of the last growth of a node's memory. If the node gets ever more small keys, a search for
+/// the largest keys does not help.
 pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
     let Seen { value: before, .. } = memory_before_growth(context, node.member.id) else { return finding };
     let Some(now) = Contents::from_node(node) else { return finding };

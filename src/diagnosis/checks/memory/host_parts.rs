@@ -30,7 +30,7 @@ impl PartKind {
 pub(super) struct HostPart<'a> {
     pub(super) kind: PartKind,
     pub(super) bytes: u64,
-    /// The node that has most of it.
+    /// The node on which this part is largest.
     pub(super) node: Node<'a>,
 }
 

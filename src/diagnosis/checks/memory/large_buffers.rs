@@ -11,7 +11,8 @@ use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
 const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
 
-/// Share of the memory above which one kind of buffer is the reason why it is full. Several kinds need twice as much.
+/// Share of the memory above which one kind of buffer is the reason why the memory is full. Several kinds together must take twice this
+/// share.
 pub(super) const LARGE_SHARE: f64 = 0.2;
 
 /// Share of the memory above which other kinds are named, too.
@@ -31,12 +32,11 @@ const MIN_LINK_LIMIT: u64 = 1 << 20;
 /// The highest limit that the steps set for one link, in bytes.
 const MAX_LINK_LIMIT: u64 = 1 << 30;
 
-/// One kind of buffer that takes much memory.
 pub(super) struct LargeBuffer<'a> {
     pub(super) kind: BufferKind,
     /// The size of these buffers on all nodes that share the memory.
     pub(super) bytes: u64,
-    /// The node that has most of it.
+    /// The node on which these buffers are largest.
     pub(super) node: Node<'a>,
 }
 

@@ -14,7 +14,6 @@ const SLOT_SHARE: f64 = 0.5;
 /// Fewer keys are no reason to name their slot, unless the node has no others.
 const MIN_KEYS_IN_SLOT: u64 = 100;
 
-/// One slot that has most of the data of its node.
 #[derive(Clone, Copy)]
 struct LargeSlot {
     slot: u16,
@@ -23,8 +22,8 @@ struct LargeSlot {
     of: &'static str,
 }
 
-/// Says what is known about the data of a primary, and sets the roles of the steps that find its largest keys. Without a
-/// node these steps are left out.
+/// Adds what is known about the data of a primary to a finding, and sets the roles of the steps that find its largest keys. Without a node
+/// these steps are left out.
 pub(in crate::checks) fn with_large_data(
     context: &Context<'_>,
     mut finding: Finding,

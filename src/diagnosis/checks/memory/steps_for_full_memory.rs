@@ -102,7 +102,7 @@ fn with_steps_for_no_memory(context: &Context<'_>, finding: Finding, primary: Op
         .in_situation("no_memory_left")
 }
 
-/// Sets the node that a plan of slot moves relieves, and the measure of that plan. Without them its step is left out.
+/// Sets the node that a plan of slot moves relieves, and the measure of that plan. If `plan` is `None`, the step with the plan is left out.
 pub(in crate::checks) fn with_plan(finding: Finding, plan: Option<(Node<'_>, &str)>) -> Finding {
     let Some((node, load)) = plan else { return finding.with_nodes("RELIEVED", []) };
     finding.with_nodes("RELIEVED", [node.member]).with_word("LOAD", load)

@@ -11,9 +11,8 @@ use rce_trackers::requests::is_idle;
 pub(in crate::checks) struct LongMigrations<'a> {
     /// The migrations; at least one.
     pub(in crate::checks) all: Vec<&'a OpenMigration>,
-    /// The slots of all these migrations.
     pub(in crate::checks) slots: SlotSet,
-    /// How long the oldest one has been open.
+    /// Seconds for which the oldest migration has been open.
     pub(in crate::checks) seconds: f64,
 }
 

@@ -3,7 +3,6 @@
 use crate::checks::prelude::*;
 use rce_trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
 
-/// Why the keys of open slots do not move.
 pub(super) struct MigrationStallCause<'a> {
     /// A part of the second sentence of the finding.
     pub(super) words: String,

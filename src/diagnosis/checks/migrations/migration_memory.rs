@@ -13,16 +13,16 @@ pub enum MigrationMemory {
     OfNode {
         /// Bytes in use.
         used: u64,
-        /// Bytes that it may use.
+        /// Bytes that the node may use.
         size: u64,
     },
     /// Without `maxmemory`: the memory of its host.
     OfHost {
-        /// Resident bytes of all nodes there.
+        /// Resident bytes of all nodes on the host.
         used: u64,
-        /// Bytes that they may use together.
+        /// Bytes that the nodes on the host may use together.
         size: u64,
-        /// Number of nodes that share it.
+        /// Number of nodes that share the memory of the host.
         nodes: usize,
     },
 }

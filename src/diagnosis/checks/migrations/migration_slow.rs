@@ -37,7 +37,6 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
 }
 
-/// The finding for all slow migrations from one node to another.
 fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     let LongMigrations { all: open, slots, seconds: longest } = slow;
     let (source, target) = open.first().map_or((None, None), |open| (open.source, open.target));

@@ -48,7 +48,6 @@ pub static CHECK: Check = check! {
     metrics: &["slots_open", "migration_keys_remaining"],
 };
 
-/// The two nodes of a migration, as far as they are known.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct MigrationEnds {
     source: Option<NodeId>,
@@ -61,7 +60,7 @@ struct StalledSlots {
     reason: &'static str,
     slots: SlotSet,
     description: String,
-    /// Whether it is an atomic migration that the servers do not try again.
+    /// Whether the migration is an atomic one that the servers do not try again.
     has_ended: bool,
 }
 

@@ -4,7 +4,6 @@ use crate::checks::prelude::*;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::shard::{list_absent_nodes, would_take_unassigned_slots};
 
-/// The most former primaries that a summary names.
 const MAX_NAMED_NODES: usize = 3;
 
 /// Gives the role [`role::ABSENT`] to the absent nodes in the shards of these nodes. Pasted text does not show which nodes run.

@@ -4,7 +4,7 @@ use crate::checks::framework::remembered::{last_keys, observed_seconds};
 use crate::checks::prelude::*;
 use rce_cluster::model::time::WallTime;
 
-/// Time that a server takes from its start until it has read `nodes.conf`, at most: it counts its uptime in whole seconds.
+/// The most seconds from the start of a server until it has read `nodes.conf`. Servers count their uptime in whole seconds.
 const START_SECONDS: f64 = 2.0;
 
 /// Time for which a node may have run unobserved before its failure, in seconds, for its last reply to count.

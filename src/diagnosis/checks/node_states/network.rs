@@ -1,4 +1,5 @@
-//! Tells a full link of a node from a bad path of the exporter. Only on a full link do the delays come with the node's own traffic.
+//! Distinguishes a saturated network link of a node from a bad network path of the exporter. Only on a saturated link do the delays
+//! coincide with the node's own traffic.
 
 use super::series::has_series_ended;
 use crate::checks::prelude::*;

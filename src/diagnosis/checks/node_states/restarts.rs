@@ -47,7 +47,6 @@ pub(in crate::checks) fn list_restarts<'a>(context: &Context<'a>, shard: &str) -
     context.history.restarts.iter().filter(|restart| is_in_shard(restart.node)).collect()
 }
 
-/// One or more restarts that have to do with a finding.
 pub(in crate::checks) struct Restarts<'a> {
     all: Vec<&'a Restart>,
     /// The last restart with the cause that at least half of the restarts point to. If there is no such cause, it is the last restart
@@ -89,7 +88,8 @@ impl<'a> Restarts<'a> {
         self.typical.describe_memory() + describe_possible_causes(self.typical.sign)
     }
 
-    /// Makes the restarts the cause of a finding. Their sentences follow its text, and they decide its steps.
+    /// Makes the restarts the cause of a finding. The sentences about the restarts follow the text of the finding, and the restarts decide
+    /// its steps.
     pub(in crate::checks) fn explain(&self, context: &Context<'_>, mut finding: Finding) -> Finding {
         finding.summary += &format!(" {}.{}", self.describe(), self.describe_process());
         self.add_steps(context, self.add_evidence(finding))

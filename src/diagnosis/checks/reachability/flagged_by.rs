@@ -5,11 +5,9 @@ use crate::checks::prelude::*;
 /// Maximum number of peers listed by name. A cluster of 1000 nodes, split in halves, would otherwise list half a million.
 pub(super) const MAX_NAMED: usize = 20;
 
-/// The peers that flag a node.
 pub(in crate::checks) struct FlaggedBy<'a> {
-    /// Number of peers.
     pub(in crate::checks) count: usize,
-    /// The first of them, sorted by label, each with its node table row of the flagged node.
+    /// The peers that are listed by name, sorted by label. Each comes with its node table row of the flagged node.
     pub(in crate::checks) named: Vec<(&'a Member, &'a NodeRow)>,
 }
 
@@ -20,7 +18,6 @@ impl FlaggedBy<'_> {
         (more > 0).then_some(Count(more as u64))
     }
 
-    /// The labels of the listed peers.
     pub(in crate::checks) fn labels(&self) -> EvidenceValue {
         EvidenceValue::list(self.named.iter().map(|(viewer, _)| viewer))
     }

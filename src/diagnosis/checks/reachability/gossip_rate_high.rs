@@ -57,7 +57,9 @@ fn has_moved_slots(context: &Context<'_>, node: Node<'_>) -> bool {
     })
 }
 
-/// The messages per second above which the check fires, if a healthy node sends at most `bound`.
+/// Computes the messages per second above which the check fires, if a healthy node sends at most `bound`. The limit is `bound` times
+/// `gossip_factor`, but at most the larger of `gossip_messages_per_second` and `bound`. For example, with a factor of 3 and an absolute
+/// limit of 100, a `bound` of 10 gives 30, a `bound` of 50 gives 100, and a `bound` of 200 gives 200.
 pub fn compute_gossip_limit(limits: &Limits, bound: f64) -> f64 {
     (bound * limits.gossip_factor).min(limits.gossip_messages_per_second.max(bound))
 }
@@ -66,7 +68,7 @@ pub fn compute_gossip_limit(limits: &Limits, bound: f64) -> f64 {
 #[derive(Clone, Copy)]
 struct GossipRate {
     rate: f64,
-    /// The most that a node of a stable cluster sends.
+    /// The most messages per second that a node of a stable cluster sends.
     bound: f64,
     /// The rate above which the check fires.
     limit: f64,

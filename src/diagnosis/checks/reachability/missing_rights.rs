@@ -13,7 +13,7 @@ use rce_cluster::model::errors::find_denied_user;
 pub(in crate::checks) struct MissingRights<'a> {
     /// The refused commands, one for each ACL rule, in the order of the command table.
     pub(super) commands: Vec<&'static Command>,
-    /// The nodes that refuse them.
+    /// The nodes that refuse the commands.
     pub(super) members: Vec<&'a Member>,
     /// The exporter's user by the configuration.
     configured_user: Option<&'a str>,
@@ -43,7 +43,7 @@ impl<'a> MissingRights<'a> {
         groups.into_values().collect()
     }
 
-    /// Takes a command out, and returns it as a group of its own; `None` if it is not refused.
+    /// Removes one command from this group, and returns a group with only that command. Returns `None` if the command is not refused.
     pub(super) fn split_off(&mut self, command: CommandId) -> Option<Self> {
         let index = self.commands.iter().position(|refused| refused.name == command.definition().name)?;
         Some(Self {
@@ -53,7 +53,6 @@ impl<'a> MissingRights<'a> {
         })
     }
 
-    /// The ACL rules that allow the commands.
     pub(super) fn rules(&self) -> Vec<&'static str> {
         self.commands.iter().map(|command| command.acl_rule).collect()
     }

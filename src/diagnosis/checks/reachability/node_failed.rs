@@ -82,7 +82,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         None => (format!("Failed {role} {member}: {flags}."), work),
     };
 
-    // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
+    // If the node owned slots that no other node has taken over, `slots_uncovered` explains this finding.
     let situation = match (member.is_up(), member.slots.is_empty()) {
         (_, true) if member.is_loading() && !needs_protection(context, member) => "node_is_loading",
         (true, _) if !member.is_loading() => "cut_off_from_its_peers",

@@ -30,8 +30,8 @@ pub static CHECK: Check = check! {
     metrics: &["node_suspected_by"],
 };
 
-/// Whether the `away` nodes explain the finding. They also do if only they flag its node, because nodes that are cut off flag all
-/// others.
+/// Whether the `away` nodes explain the finding. They also explain it if no other peers flag the node of the finding, because nodes that
+/// are cut off flag all others.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let is_flagged_by_them = |node: &Member| {
         let tables = away.view.list_rows(node.id).filter(|(_, row)| row.is_some_and(NodeRow::is_flagged));

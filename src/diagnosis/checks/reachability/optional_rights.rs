@@ -27,7 +27,7 @@ pub(in crate::checks) fn note_optional_rights(context: &Context<'_>) -> Vec<Note
     notes
 }
 
-/// Nodes refuse optional commands to the exporter.
+/// Builds the note about optional commands that nodes refuse to the exporter.
 fn note_missing_rights(context: &Context<'_>, missing: &MissingRights<'_>) -> Note {
     let nodes = match missing.members.as_slice() {
         [one] => format!("{one} refuses"),

@@ -156,7 +156,6 @@ fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
     Some(finding)
 }
 
-/// The finding if the exporter is locked out, else `None`.
 fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
     if !is_locked_out(context) {
         return None;

@@ -12,7 +12,8 @@ use rce_trackers::requests::serves_clients;
 /// has no other replica meanwhile.
 pub(super) const MAX_SYNC_TIME: Duration = hours(1);
 
-/// Longest remaining time of a lag. It is short because a failover can promote such a replica, and then loses writes.
+/// The longest time that a replica may still need to catch up during a grace. The time is short, because a failover can promote such a
+/// replica and then loses writes.
 pub(super) const MAX_CATCH_UP_TIME: Duration = minutes(5);
 
 /// Time after a failover in which the rates of the old primary can still have the requests that it served as the primary.

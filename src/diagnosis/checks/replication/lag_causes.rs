@@ -29,7 +29,6 @@ const UNEXPLAINED_DELAY: f64 = 0.005;
 /// Factor by which the writes of a burst come faster than those before or after it.
 const BURST: f64 = 2.0;
 
-/// Why a replica lags.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LagCause {
     DoesNotReply,
@@ -68,7 +67,6 @@ impl LagCause {
     }
 }
 
-/// Why a replica lags, for the steps and for the reader.
 pub(super) struct LagExplanation {
     pub(super) cause: LagCause,
     /// The part of a sentence that names the cause.

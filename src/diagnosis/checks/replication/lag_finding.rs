@@ -7,7 +7,7 @@ use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_roles_for_loa
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_byte_rate;
 
-/// Seconds beyond which the rates of the last moments say nothing about when a buffer is full.
+/// The longest forecast of when a buffer is full, in seconds. The rates of the last moments predict nothing beyond that time.
 const MAX_FORECAST: f64 = 86_400.0;
 
 /// Starts a finding. `ending` is the last sentence of its summary.

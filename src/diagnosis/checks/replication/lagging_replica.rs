@@ -76,7 +76,6 @@ pub(super) fn evaluate_lags<'a>(
     }))
 }
 
-/// The replication lag of a member.
 pub fn find_replication_lag(context: &Context<'_>, index: usize) -> Option<ReplicationLag> {
     *context.history.replication_lags.get(index)?
 }

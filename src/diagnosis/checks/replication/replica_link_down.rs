@@ -46,7 +46,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_replication_link_up"],
 };
 
-/// The replicas that have returned together wait at their holds together, and one command lets them all rejoin.
+/// Joins the findings about replicas that wait for full syncs which their primaries hold back, so that one command lets them all rejoin.
 fn join_held_replicas(context: &Context<'_>, findings: &mut [Finding]) {
     let view = context.view;
     let mut held =

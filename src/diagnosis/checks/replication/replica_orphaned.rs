@@ -80,7 +80,7 @@ fn describe_primary(context: &Context<'_>, primary: Option<NodeId>, link_up: boo
     let is_named = context.view.reference_row(id).is_some();
     match member {
         Some(member) if member.is_failed && !link_up => Some("is flagged as FAIL".to_owned()),
-        // It gets the writes, but only replicas of a primary can be elected.
+        // The replica of a replica gets the writes, but only the replicas of a primary can be elected.
         Some(member) if member.role == Some(Role::Replica) && was_replica(context, id) => {
             Some("is a replica itself, so no failover can use it".to_owned())
         }

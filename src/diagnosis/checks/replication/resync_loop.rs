@@ -133,8 +133,9 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     })
 }
 
-/// Counts the full syncs that these restarts can cause: one for a replica, and one for each replica of a primary. Returns 0 unless a
-/// node has restarted more than once, because a rolling restart explains its own full syncs.
+/// Counts the full syncs that these restarts can cause: one for a replica, and one for each replica of a primary. For example, three
+/// restarts of a primary with two replicas give 6. Returns 0 unless a node has restarted more than once, because a rolling restart explains
+/// its own full syncs.
 fn count_syncs_by_restarts(context: &Context<'_>, restarts: &[&Restart]) -> u64 {
     if group_by(restarts, |restart| restart.node).len() == restarts.len() {
         return 0;

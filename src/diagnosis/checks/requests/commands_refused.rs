@@ -65,7 +65,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
     let state = context.evaluate_counters(evaluate_node);
     for counted in state.findings() {
-        // The finding about the state of a node also tells why it refuses commands.
+        // The finding about the state of a node also states why the node refuses commands.
         let is_told =
             counted.subject.shard.is_some() && findings.iter().any(|it| it.subject == counted.subject);
         if !is_told {

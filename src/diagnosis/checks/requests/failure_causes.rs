@@ -13,7 +13,6 @@ use rce_trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, R
 /// Seconds from which the age of a problem is worth naming.
 const MIN_AGE: f64 = 10.0;
 
-/// The requests of a node.
 pub(in crate::checks) fn find_requests<'a>(
     context: &Context<'a>,
     node: Node<'_>,

@@ -8,10 +8,9 @@ use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_number;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which the recent rates must show refusals. A single one stays in them for 15 to 20 seconds.
+/// Seconds for which the recent rates must show refusals. A single refusal stays in the recent rates for 15 to 20 seconds.
 const MIN_SECONDS: f64 = 24.0;
 
-/// The requests that a node keeps refusing because of its state.
 struct LastingRefusals {
     /// The most frequent error code.
     code: &'static str,

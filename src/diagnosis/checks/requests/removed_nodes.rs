@@ -4,7 +4,8 @@ use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::NonMember;
 use rce_cluster::model::formats::format_number;
 
-/// One finding for each such server. Other checks report a server that has taken the address of a member.
+/// Returns one finding for each server that has left the cluster and still has clients. Other checks report a server that has taken the
+/// address of a member.
 pub(super) fn evaluate_removed_nodes(context: &Context<'_>) -> Vec<Finding> {
     let view = context.view;
     if view.owners().next().is_none()

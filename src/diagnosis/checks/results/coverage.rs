@@ -1,4 +1,5 @@
-//! The slots that are known to be uncovered. The coverage of a view also has those whose owners only the exporter may miss.
+//! Finds the slots that are known to be uncovered. The coverage of a view also counts slots whose owners may be unreachable only for the
+//! exporter.
 
 use super::node_service::{NodeService, list_nodes};
 use crate::checks::impact::confirmed_uncovered_slots;

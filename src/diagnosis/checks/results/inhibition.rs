@@ -13,7 +13,8 @@ pub const MAX_INHERITED_AGE: Duration = Duration::from_secs(6 * 3600);
 /// The shortest time for which a symptom may outlast its cause while the cluster recovers.
 const MIN_RECOVERY_TIME: Duration = Duration::from_secs(60);
 
-/// For how long after its end a cause still explains a symptom that began during it. `hold` is the hold of the symptom.
+/// For how long after its end a cause still explains a symptom that began during the cause. The time is the `hold` of the symptom, but at
+/// least 60 s: a hold of 30 s gives 60 s, and a hold of 5 min gives 5 min.
 pub fn find_recovery_time(hold: Duration) -> Duration {
     hold.max(MIN_RECOVERY_TIME)
 }
@@ -24,7 +25,6 @@ pub fn compares_nodes(cause: &Check, effect: &Check) -> bool {
     cause.severity != Severity::P1 && cause.explains_only_own_node(effect)
 }
 
-/// The labels of an alert that decide about inhibition.
 #[derive(Clone, Copy)]
 pub struct AlertLabels<'a> {
     pub check: &'a Check,

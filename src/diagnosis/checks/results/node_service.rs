@@ -5,7 +5,6 @@ use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::ServiceSigns;
 use rce_trackers::requests::NodeRequests;
 
-/// How a node serves its clients.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NodeService {
     Down,
@@ -16,7 +15,6 @@ pub(super) enum NodeService {
     Running,
 }
 
-/// A member with its requests and its service.
 pub(super) struct ServingNode<'a> {
     pub(super) member: &'a Member,
     pub(super) requests: &'a NodeRequests,

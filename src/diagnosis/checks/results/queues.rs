@@ -9,7 +9,7 @@ use rce_cluster::model::watched_keys::{
     ConsumerGroup, GoneGroup, KeyContents, LOSS_NOTE_SECONDS, StreamGroups, WatchedKey,
 };
 
-/// Commands of the note on gone groups, at most.
+/// The most commands in the note about consumer groups that are gone.
 const MAX_COMMANDS: usize = 100;
 
 pub(super) fn note_queues(context: &Context<'_>) -> Vec<Note> {

@@ -1,5 +1,5 @@
-//! Makes one problem of a replica that lags because it does not reply. The finding about the lag tells both facts, and its steps
-//! begin with the process of the replica.
+//! Makes one problem of a replica that lags because it does not reply. The finding about the lag states both facts, and its steps begin
+//! with the process of the replica.
 
 use super::evaluation::CheckResult;
 use crate::checks::prelude::*;

@@ -1,4 +1,4 @@
-//! Finds harm to clients that the share of failed requests lacks. In a stall or a split brain, no request gets an error.
+//! Finds harm to clients that the share of failed requests does not show. In a stall or a split brain, no request gets an error.
 
 use std::iter::zip;
 
@@ -28,7 +28,6 @@ pub fn find_uncounted_harm(
     Some(UncountedHarm::Nothing)
 }
 
-/// Whether a check fires whose row has this harm.
 fn is_any_firing(results: &[CheckResult], harm: UncountedHarm) -> bool {
     results.iter().any(|result| result.check.uncounted_harm == harm && !result.state.findings().is_empty())
 }

@@ -12,7 +12,7 @@ use rce_cluster::model::watched_keys::{
     WatchedKey,
 };
 
-/// Keys that a note names, at most.
+/// The most keys that a note names.
 const MAX_NAMED_KEYS: usize = 10;
 
 pub(super) fn note_watched_keys(context: &Context<'_>) -> Vec<Note> {
@@ -28,7 +28,7 @@ pub(super) fn note_watched_keys(context: &Context<'_>) -> Vec<Note> {
     notes.into_iter().flatten().collect()
 }
 
-/// The exporter's user lacks a permission for a command or a key.
+/// Returns the note that the exporter's user lacks a permission for a command or a key, if it does.
 fn note_denials(context: &Context<'_>) -> Option<Note> {
     let refused = Refused::find(&context.view.watched_keys, KeyRefusal::is_denied)?;
     let named_user = refused.refusals.iter().find_map(|refusal| refusal.user.as_deref());
@@ -90,7 +90,8 @@ fn write_grant(context: &Context<'_>, user: &str, rules: &[String]) -> Option<St
     Some(format_redis_cli_cluster(context, "call", node, &command))
 }
 
-/// The servers lack a command. Those without `ASKING` or `CLIENT NO-TOUCH` have no remedy, and still give all metrics.
+/// Returns the note that the servers lack a command. Servers without `ASKING` or `CLIENT NO-TOUCH` have no remedy, and still give all
+/// metrics.
 fn note_missing_commands(keys: &[WatchedKey]) -> Option<Note> {
     let refused = Refused::find(keys, |refusal| !refusal.is_denied() && refusal.command.reads_key())?;
     let summary = format!(
@@ -199,7 +200,7 @@ struct Refused<'a> {
 }
 
 impl<'a> Refused<'a> {
-    /// `None` if no key has such a refusal.
+    /// Collects the refusals that `is_meant` selects, with their keys. Returns `None` if no key has such a refusal.
     fn find(all: &'a [WatchedKey], is_meant: fn(&KeyRefusal) -> bool) -> Option<Self> {
         let keys = Vec::from_iter(all.iter().filter(|key| key.refusals.iter().any(is_meant)));
         if keys.is_empty() {

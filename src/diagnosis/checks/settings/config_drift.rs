@@ -68,7 +68,6 @@ const SAFETY_SETTINGS: [(&str, SettingScope); 13] = [
 /// The compared settings whose default differs between versions. Any other difference comes from the configuration.
 const CHANGED_DEFAULTS: [&str; 1] = ["repl-backlog-size"];
 
-/// Nodes by the value of a setting.
 type NodesByValue<'a> = BTreeMap<String, Vec<Node<'a>>>;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -87,7 +86,7 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
         return Unknown(format!("{nodes} settings, and a comparison needs two"));
     }
 
-    // Equal settings are stored once.
+    // Nodes with equal settings share one stored copy of them.
     let mut stored =
         context.replying_nodes().map(|node| node.snapshot.settings.as_ref().ok().map(Arc::as_ptr));
     if stored.all_equal_value().is_ok_and(|settings| settings.is_some()) && are_all_reported(context) {
@@ -220,7 +219,7 @@ fn build_finding(
     )
 }
 
-/// Gives the class of clients that has two names the one that all versions accept.
+/// Replaces the client class `replica` in a value by its other name `slave`, which all versions accept.
 fn normalize(value: &str) -> String {
     value.replace("replica ", "slave ")
 }

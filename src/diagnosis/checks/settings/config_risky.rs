@@ -51,7 +51,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     limits: &["backlog_write_seconds", "ignored_risky_settings"],
 };
 
-/// A risky setting, with the nodes that have it.
 struct RiskySetting<'a> {
     rule: &'static Rule,
     nodes: BTreeMap<Arc<str>, (String, Risk<'a>)>,
@@ -187,7 +186,6 @@ fn describe(setting: &RiskySetting<'_>) -> Option<String> {
     Some(format!("{} on {label}{more} ({})", setting.rule.setting, risk.why))
 }
 
-/// The evidence for one setting.
 fn list_nodes(RiskySetting { rule, nodes }: &RiskySetting<'_>) -> (String, EvidenceValue) {
     let nodes = nodes.iter().map(|(label, (value, risk))| {
         (label, EvidenceValue::map([("value", value.as_str()), ("why", &risk.why)]))

@@ -8,7 +8,6 @@ use crate::checks::framework::remembered::{setting_before_change, was_changed_in
 use crate::checks::prelude::*;
 use rce_trackers::settings::{EMERGENCY_VALUES, EmergencyValue, Outages};
 
-/// The emergency values of one poll.
 #[derive(Default)]
 pub(super) struct EmergencyValues {
     pub(super) findings: Vec<Finding>,

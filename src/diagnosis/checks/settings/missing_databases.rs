@@ -6,7 +6,6 @@ use crate::checks::prelude::*;
 
 const SETTING: &str = "cluster-databases";
 
-/// The findings about all replicas that reply.
 pub(super) fn find_replicas_with_fewer_databases(context: &Context<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for replica in context.replying_nodes() {
@@ -16,7 +15,6 @@ pub(super) fn find_replicas_with_fewer_databases(context: &Context<'_>) -> Vec<F
     findings
 }
 
-/// The finding about a replica that has fewer databases than this primary.
 pub(super) fn compare_databases(primary: Node<'_>, replica: Node<'_>) -> Option<Finding> {
     let needed = primary.snapshot.unsigned_setting(SETTING)?;
     // A server without the setting has one database in a cluster.

@@ -27,7 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     )),
 };
 
-/// Differences that a summary names. The evidence has more.
+/// The most differences that a summary names. The evidence has more.
 const MAX_NAMED: usize = 3;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -75,7 +75,7 @@ pub fn find_handover_risks(context: &Context<'_>, primary: NodeId, replica: Node
     risks
 }
 
-/// Creates a finding about so many things of one kind, which differ on these nodes.
+/// Creates a finding about `count` things of one kind that differ on these nodes, such as "2 modules differ between nodes".
 fn start_finding(nodes: &[&Member], noun: &str, count: usize, differences: &[String]) -> Finding {
     let subject = if count == 1 { format!("1 {noun} differs") } else { format!("{count} {noun}s differ") };
     let more = if count > MAX_NAMED { format!("; and {} more", count - MAX_NAMED) } else { String::new() };

@@ -1,5 +1,5 @@
-//! A handover pauses writes for a moment, which is no finding. That ends when handovers form a series, or when three
-//! handovers in ten minutes change no role.
+//! Reports repeated handovers. A single handover pauses writes for a moment, which is no finding. Handovers are reported when they form a
+//! series, or when three of them in ten minutes change no role.
 
 use crate::checks::failover::{
     HandoverSeries, is_paused_by_series, list_current_series, list_handover_series,
@@ -10,7 +10,7 @@ use rce_cluster::shard::{link_down_reason, replicas_of};
 
 const MIN_FAILED: u64 = 3;
 
-/// Seconds of polls that tell a lasting pause from that of a single handover.
+/// Seconds of polls that are needed to distinguish a lasting pause from the pause of a single handover.
 const PAUSE_DETECTION_SECONDS: f64 = 30.0;
 
 /// One finding for each owner of slots whose shard keeps getting requests for a handover.
@@ -58,7 +58,8 @@ pub(super) fn find_unmeasured_pause(context: &Context<'_>) -> Option<&'static st
         .then_some("further polls must show whether repeated handovers keep writes paused")
 }
 
-/// Adds findings about handovers to those about gaps. They replace the finding of the same shard, because they name its cause.
+/// Adds the findings about handovers to the findings about gaps. A finding about handovers replaces the finding about gaps in the same
+/// shard, because it names their cause.
 pub(super) fn add_to_gaps(handovers: &[Finding], gaps: CheckState) -> CheckState {
     if handovers.is_empty() {
         return gaps;

@@ -58,7 +58,7 @@ pub static CHECK: Check = check! {
     uncounted_harm: UncountedHarm::AtRisk,
 };
 
-/// A shard that needs a rare repair keeps its own steps.
+/// Whether the `away` nodes explain the finding. A shard that needs a rare repair keeps its own steps.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let has_common_steps = match finding.situation {
         situation::REPLICA_HAS_OLD_KEYS | situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => {
@@ -79,7 +79,8 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 /// Why more commands fail than those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
 
-/// Is added to the share of the slots of a shard without a live node. That makes it clearly worse than any shard which has one.
+/// Is added to the magnitude of a finding, which is its share of the slots, if the shard has no live node. Such a shard then counts as
+/// clearly worse than any shard with a live node.
 const DEAD_SHARD_MAGNITUDE: f64 = 1.25;
 
 /// Ends the summary for unassigned slots if the cluster has only one node.
@@ -247,7 +248,8 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     }
 }
 
-/// The latest restarts of an owner, as far as each has ended a process that was still loading, within the last half hour.
+/// Finds the failed starts of an owner within the last half hour: its latest restarts in a row that each ended a process which was still
+/// loading.
 fn find_failed_starts<'a>(context: &Context<'a>, owner: &Member) -> Option<Restarts<'a>> {
     let mut restarts = list_recent_restarts(context, owner.id);
     let failed = restarts.iter().rev().take_while(|it| it.sign == Some(RestartSign::Loading)).count();

@@ -9,7 +9,7 @@ use super::{Operation, Repair};
 use rce_cluster::model::shell_quote::quote_for_shell;
 
 thread_local! {
-    /// Building the definition takes far longer than reading a call.
+    /// The cached clap definition of `repair`. Building the definition takes far longer than parsing a call.
     static DEFINITION: RefCell<Command> = RefCell::new(Repair::augment_args(Command::new("repair")));
 }
 

@@ -9,7 +9,7 @@ use super::{Hold, Operation, Release, Repair};
 
 const SEPARATOR: &str = ",";
 
-/// The most calls that one call stands for. A cluster has at most so many nodes.
+/// The most calls that one call with `--each` stands for. This is also the largest size of a cluster.
 const MAX_CALLS: usize = 1000;
 
 impl Repair {

@@ -34,7 +34,7 @@ pub struct Promote {
 }
 
 impl Promote {
-    /// What it asks for. `replaces` is the node that `--replaces` names.
+    /// Converts the flags into the request for the decision. `replaces` is the node that `--replaces` names.
     pub fn to_request(&self, replaces: Option<NodeId>) -> Request {
         Request {
             replaces,

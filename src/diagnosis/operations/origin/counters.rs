@@ -19,17 +19,17 @@ const ASSIGNMENTS: [&str; 6] = [
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Counters {
-    /// The id of its node. Files up to version 0.9.0 lack it.
+    /// The node id of the process. Files up to version 0.9.0 lack this field.
     pub(super) node: String,
     pub(super) run_id: String,
-    /// All its commands. A lower number shows that the counters were reset.
+    /// The number of all commands that the process has run. A lower number later shows that the counters were reset.
     pub(super) commands: u64,
     pub(super) flushes: u64,
     /// The calls of the commands in `ASSIGNMENTS`. The field is kept because version 0.8.0 reads it.
     assignments: u64,
     /// The value of `evicted_keys`. The field is kept because version 0.9.0 reads it.
     evictions: u64,
-    /// The keys that it has loaded at its start, or in its last full sync.
+    /// The number of keys that the process has loaded at its start, or in its last full sync.
     pub(super) loaded_keys: u64,
 }
 

@@ -20,11 +20,11 @@ const LONGEST_REPETITION: f64 = 600.0;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Circumstances {
-    /// Whether it was a primary that accepted writes.
+    /// Whether the node was a primary that accepted writes.
     took_writes: bool,
-    /// Whether it reported a link that its primary did not confirm, as to a primary that has just died.
+    /// Whether the node reported a link that its primary did not confirm, such as a link to a primary that has just died.
     had_dead_link: bool,
-    /// The run id of its primary.
+    /// The run id of the node's primary.
     primary_process: String,
     /// The partial syncs that this primary will have counted when all its absent replicas have returned once.
     expected_partial_syncs: u64,
@@ -58,7 +58,7 @@ impl Circumstances {
 /// What `rejoin` records about a file when its node is a replica with a link again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IncidentEnd {
-    /// The name of that link.
+    /// The name of the link that the node had at the end of the incident.
     pub link: String,
     /// Whether a full sync has deleted keys that the file may lack.
     pub has_missed_keys: bool,

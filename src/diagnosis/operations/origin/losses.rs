@@ -16,7 +16,7 @@ use rce_cluster::shard::{count_keys_at_start, has_imported_keys, has_started_wit
 pub enum Loss {
     /// The node has counted a flush since the save.
     Flush,
-    /// It has restarted, and no file had its dataset.
+    /// The node has restarted, and no file had its dataset.
     EmptyStart,
 }
 
@@ -107,7 +107,7 @@ impl Origin {
             return info.text("master_link_down_since_seconds") != Some("-1");
         }
 
-        // It may have been promoted again after its full sync.
+        // The server may have been promoted again after its full sync.
         let mut counters = view.members.iter().filter_map(Counters::from_member);
         let Some(now) = counters.find(|now| info.text("run_id") == Some(&now.run_id)) else { return false };
         self.find_counters(&now).is_some_and(|before| before.loaded_keys != now.loaded_keys)

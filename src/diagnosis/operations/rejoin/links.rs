@@ -7,14 +7,13 @@ use rce_cluster::model::formats::format_seconds;
 /// The seconds by which two ages of the same moment can differ. Servers report whole seconds.
 const AGE_TOLERANCE: u64 = 1;
 
-/// A full sync that is older than so many seconds belongs to another incident.
+/// The age in seconds above which a full sync belongs to another incident.
 const LONGEST_INCIDENT: u64 = 24 * 3600;
 
 /// The age in seconds above which a full sync belongs to another incident, if the primary has a hold. The hold would have stopped
 /// any later sync.
 const LONGEST_TIME_TO_HOLD: u64 = 3600;
 
-/// The replication link of a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaLink {
     /// The run id of the replica and the local address of its connection. Each new connection has another name.
@@ -57,10 +56,10 @@ fn read_age(line: &str) -> Option<u64> {
 /// What protected the keys of a node when `rejoin` first saw it as a replica.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Protection {
-    /// Its primary had no hold.
+    /// The node's primary had no hold.
     #[default]
     None,
-    /// Its primary had a hold, but the node had a link already.
+    /// The node's primary had a hold, but the node had a link already.
     LinkedAtHold,
     /// The node had not synced yet. It waited at a hold, or had nothing to lose.
     Complete,

@@ -19,7 +19,6 @@ use rce_cluster::shard::{Liveness, find_liveness, find_root, list_replicas, woul
 /// The arguments of `repair assign`.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
-    /// The slots.
     pub slots: SlotSet,
     /// `--to`
     pub to: Option<NodeId>,
@@ -34,7 +33,7 @@ pub struct Request {
 pub struct KeyPlaces {
     /// The slots in which the primary shows keys. The slots that it owns in the tables of most nodes may be missing here.
     pub slots: SlotSet,
-    /// Number of keys that it shows in no slot. Redis 8.4 and later hide the keys of slots that a node does not own.
+    /// Number of keys that the primary shows in no slot. Redis 8.4 and later hide the keys of slots that a node does not own.
     pub hidden: u64,
 }
 
@@ -175,8 +174,8 @@ fn has_lost_to_heir(view: &ClusterView, request: &Request, claimant: &Member, sl
     heir.config_epoch > claimant.config_epoch && slots.difference(&heir.slots).is_empty()
 }
 
-/// The node of `--to`, or else the only one with keys, or else the one that lacks these slots. No other node may have keys in the
-/// slots, which clients would not find.
+/// Chooses the new owner of the slots: the node of `--to`, or else the only primary with keys in the slots, or else the primary that lacks
+/// these slots. No other node may have keys in the slots, because clients would not find them.
 fn choose_heir(
     view: &ClusterView,
     request: &Request,

@@ -18,7 +18,8 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
     Duration::from_secs_f64((view.node_timeout() * 2.0 / 3.0).clamp(0.1, 60.0))
 }
 
-/// What would happen to a target that has no room for keys which take so many bytes on the owner.
+/// What would happen to the target if it got keys that take `bytes` on their owner. Returns `None` if the target has room for them, or if
+/// its memory is not known.
 pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Overflow> {
     if bytes == 0 {
         return None;

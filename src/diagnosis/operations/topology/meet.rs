@@ -14,17 +14,15 @@ use rce_cluster::shard::{find_key_shortage, find_winner};
 /// A server that replies, and that need not be a member of the cluster.
 #[derive(Clone, Debug)]
 pub struct Server {
-    /// Where it replies.
+    /// The address at which the server replies.
     pub target: Target,
-    /// Its id.
     pub id: NodeId,
-    /// Its node table, without handshakes.
+    /// The node table of the server, without handshakes.
     pub rows: Vec<NodeRow>,
-    /// The peers to which it has no bus link.
+    /// The peers to which the server has no bus link.
     pub disconnected: Vec<NodeId>,
-    /// The IP address and client port at which other nodes reach it.
+    /// The IP address and client port at which other nodes reach the server.
     pub address: Address,
-    /// Its bus port.
     pub bus_port: u16,
 }
 
@@ -53,7 +51,7 @@ impl Server {
         now != before || self.disconnected.contains(&peer) != polled.is_disconnected_from(peer)
     }
 
-    /// The command that introduces it to the server at `to`.
+    /// Writes the `CLUSTER MEET` that introduces this server to the server at `to`.
     pub fn write_meet(&self, to: &Target) -> NodeCommand {
         let Address { host, port } = &self.address;
         NodeCommand::new(to, "CLUSTER MEET").with(host).with(port).with(self.bus_port)

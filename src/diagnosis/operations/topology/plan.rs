@@ -11,13 +11,12 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::shell_quote::quote_for_shell;
 
-/// A plan, or why there is none.
 pub type Decision<T = ()> = Result<Plan<T>, Stop>;
 
 /// Why an operation sends nothing. Each text consists of whole sentences.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// The result is there already.
+    /// The cluster is already in the state that the operation would bring about.
     Done(String),
     /// The reason can end within seconds. If it lasts, the operation is refused with this text.
     Wait(String),
@@ -25,12 +24,10 @@ pub enum Stop {
     Refuse(String),
 }
 
-/// What an operation is going to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan<T = ()> {
     /// One sentence about the change.
     pub summary: String,
-    /// The commands, in their order.
     pub commands: Vec<NodeCommand>,
     /// What this call can lose, computed from the cluster.
     pub cautions: Vec<String>,
@@ -63,12 +60,10 @@ impl<T> Plan<T> {
     }
 }
 
-/// A command for one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeCommand {
     /// Where the server replies.
     pub target: Target,
-    /// The command with its arguments.
     pub words: Vec<String>,
 }
 
@@ -85,7 +80,6 @@ impl NodeCommand {
     }
 }
 
-/// The member with this id.
 pub(crate) fn find_member(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
     view.member(id).ok_or_else(|| Stop::Refuse(format!("No node of the cluster lists {id}.")))
 }

@@ -37,7 +37,6 @@ pub struct Request {
 }
 
 impl Request {
-    /// A call without flags.
     pub const PLAIN: Self = Self {
         replaces: None,
         min_keys: None,
@@ -53,7 +52,7 @@ impl Request {
         self.replaces.is_some() || self.is_gone || self.is_emptied || self.is_blocked || self.skips_election
     }
 
-    /// The words of its flags, except for those that name a node or belong to all operations.
+    /// The flags of the request as words, except for flags that name a node or belong to all operations.
     pub(crate) fn to_flags(self) -> Vec<String> {
         let flags = [
             ("--primary-is-gone", self.is_gone),
@@ -80,18 +79,15 @@ pub enum Method {
 /// The server that the replica would copy if it synced before its promotion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Threat {
-    /// Its primary, which has lost its keys.
+    /// The replica's primary, which has lost its keys.
     Emptied,
-    /// Whatever replies at this former address of its primary.
+    /// Whichever server replies at this former address of the replica's primary.
     Newcomer(Address),
 }
 
-/// How a replica is promoted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Promotion {
-    /// The primary that is replaced.
     pub primary: NodeId,
-    /// The form of the command.
     pub method: Method,
     /// The server whose full syncs are held back first.
     pub threat: Option<Threat>,
@@ -129,7 +125,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
         Method::Takeover => ("CLUSTER FAILOVER TAKEOVER", "without an election"),
     };
 
-    // After a restart at a new address, it would send new clients to the old one.
+    // After a restart at a new address, the promoted node would send new clients to its old address.
     if method == Method::Handover
         && let Some((peer, address, bus_port)) = find_correcting_meeting(view, node)
         && let Some(peer) = peer.replies_at()

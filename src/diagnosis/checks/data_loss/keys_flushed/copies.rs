@@ -8,7 +8,7 @@ use rce_cluster::model::persistence::Persistence;
 use rce_cluster::shard::is_most_lost;
 use rce_trackers::data_loss::Flush;
 
-/// Servers count their times in whole seconds.
+/// Seconds by which times can be wrong, because servers count them in whole seconds.
 const ROUNDING: f64 = 2.0;
 
 /// Kinds of copies, the best one first.
@@ -22,7 +22,7 @@ pub(super) enum Place {
     SilentReplica,
     /// An RDB file from before the flush.
     Rdb,
-    /// Nothing in the cluster.
+    /// No node of the cluster has the keys, so only a backup can have them.
     Backup,
 }
 

@@ -22,14 +22,14 @@ pub(in crate::checks) enum Recovery<'a> {
     Promote(&'a Member),
     /// Replicas that do not show their keys must return before the primary does.
     BringBack {
-        /// The one that has replied last comes first.
+        /// The replicas to bring back. The replica that has replied last comes first.
         replicas: Vec<&'a Member>,
         /// The replica to promote; `None` if that depends on whether it still runs, which only its reply shows.
         chosen: Option<&'a Member>,
     },
 }
 
-/// Decides for a stopped primary.
+/// Decides how the slots of a stopped primary are served again.
 pub(in crate::checks) fn choose_recovery<'a>(context: &Context<'a>, primary: &Member) -> Recovery<'a> {
     let view = context.view;
     let candidates = group_candidates(context, primary);

@@ -13,7 +13,7 @@ use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::shard::replicas_of;
 
-/// Adds the rivals of those of these primaries that are stopped, with the ages of both copies.
+/// Adds the rival of each stopped primary to a finding, with the ages of both copies.
 pub(in crate::checks) fn with_rivals(
     context: &Context<'_>,
     finding: Finding,

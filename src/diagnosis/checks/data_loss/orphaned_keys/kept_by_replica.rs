@@ -5,7 +5,8 @@ use crate::checks::framework::remembered::list_kept_keys;
 use crate::checks::prelude::*;
 use rce_trackers::data_loss::KeptKeys;
 
-/// Adds a finding for each node with such keys, unless it has one. Returns why it is unknown whether another node has some.
+/// Adds a finding for each node that has kept keys in slots which its primary has lost, unless the node has a finding already. Returns why
+/// it is unknown whether another node has such keys.
 pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -> Option<String> {
     let view = context.view;
     let mut why_unknown = None;

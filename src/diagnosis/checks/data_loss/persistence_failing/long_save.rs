@@ -17,10 +17,10 @@ const FAST: f64 = 100e6;
 const SLOW: f64 = 2e6;
 /// Seconds that the previous save may have taken on any dataset, and still be usual.
 const MAX_USUAL_SECONDS: f64 = 3600.0;
-/// Seconds without a report from the child after which it hangs. It reports every few seconds while it writes keys.
+/// Seconds without a progress report after which the child process counts as hanging. A child reports every few seconds while it writes
+/// keys.
 const MAX_SILENCE: f64 = 600.0;
 
-/// A save or rewrite that takes too long.
 pub(super) struct LongSave {
     pub(super) is_rdb: bool,
     pub(super) seconds: f64,
@@ -31,7 +31,6 @@ pub(super) struct LongSave {
 }
 
 impl LongSave {
-    /// Finds a save or rewrite of a node that has run for too long.
     pub(super) fn find(context: &Context<'_>, node: Node<'_>) -> Option<Self> {
         let is_rdb = node.text("rdb_bgsave_in_progress") == Some("1");
         let current = if is_rdb { "rdb_current_bgsave_time_sec" } else { "aof_current_rewrite_time_sec" };

@@ -7,7 +7,6 @@ use crate::checks::prelude::*;
 const ROLES: [&str; 7] =
     [role::OFF, role::UNREAD, role::RUNNING, role::UNMOVED, role::OUTSIDE, role::UNCOUNTED, role::UNLOCATED];
 
-/// Why a node has wasted memory.
 pub(super) struct FragmentationCause<'a> {
     situation: &'static str,
     /// A clause for the details of the finding.
@@ -28,7 +27,6 @@ impl FragmentationCause<'_> {
         Self { role: Some(role), ..self }
     }
 
-    /// Selects the steps of a finding about this node.
     pub(super) fn add_steps(&self, mut finding: Finding, node: Node<'_>) -> Finding {
         for role in ROLES {
             finding = finding.with_nodes(role, (self.role == Some(role)).then_some(node.member));

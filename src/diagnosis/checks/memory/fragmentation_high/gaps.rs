@@ -8,7 +8,7 @@ use rce_trackers::memory::{Defragmentation, DefragmentationWork};
 
 /// Share of the time with a child process from which active defragmentation counts as paused.
 const PAUSED_SHARE: f64 = 0.75;
-/// Active defragmentation has no effect if it leaves so many objects in place for each one that it moves.
+/// Active defragmentation counts as having no effect if it leaves this many objects in place for each object that it moves.
 const MISSES_PER_HIT: u64 = 100;
 /// Active defragmentation is too slow if it needs more seconds than this to close half of the gaps.
 const MAX_HALVING_SECONDS: f64 = 3600.0;

@@ -59,7 +59,6 @@ impl WastedMemory {
         self.is_located() && self.between_objects == self.measure_largest()
     }
 
-    /// The cause of the largest part.
     pub(super) fn find_cause<'a>(&self, context: &Context<'_>, node: Node<'a>) -> FragmentationCause<'a> {
         if !self.is_located() {
             let text =

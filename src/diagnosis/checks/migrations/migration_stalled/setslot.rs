@@ -12,7 +12,6 @@ use rce_cluster::model::migration::MigrationMechanism;
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (MigrationEnds, &'static str, u16);
 
-/// Slots that only one of the two nodes shows as open.
 pub(super) fn find_inconsistent_slots(context: &Context<'_>) -> Vec<StalledSlots> {
     let mut by_reason: BTreeMap<(MigrationEnds, &'static str), SlotSet> = BTreeMap::new();
     for (ends, reason, slot) in find_confirmed(context, find_in_view) {
@@ -79,14 +78,13 @@ pub(super) fn describe_failover(context: &Context<'_>, ends: MigrationEnds) -> O
     })
 }
 
-/// Why it is unknown whether both nodes of a migration show its slots: one does not reply, and may return as what it was.
+/// Why it is unknown whether both nodes of a migration show its slots as open: one node does not reply, and may return in its former role.
 pub(super) fn find_missing_reply(view: &ClusterView) -> Option<String> {
     let mut without_reply = open_slots(view).filter(|(_, open)| is_open_on_other_node(view, open).is_none());
     let may_return = without_reply.any(|(_, open)| !has_failed_over(view, open.peer));
     may_return.then(|| "slots are open, and the other node of the migration does not reply".to_owned())
 }
 
-/// Slots that have been open for too long without progress.
 pub(super) fn find_idle_slots(context: &Context<'_>) -> Vec<StalledSlots> {
     let mut stalled = Vec::new();
     for idle in find_long_migrations(context, context.limits.migration_stalled_seconds, true) {

@@ -16,7 +16,6 @@ use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_hidden_owners;
 use rce_cluster::model::impact::Effect;
 
-/// Why a primary reports `cluster_state:fail`, as far as its replies show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum FailStateReason {
     CutOff,
@@ -28,7 +27,6 @@ enum FailStateReason {
 }
 
 impl FailStateReason {
-    /// The situation in the runbook.
     fn situation(self) -> &'static str {
         match self {
             Self::CutOff => situation::PRIMARIES_ARE_CUT_OFF,

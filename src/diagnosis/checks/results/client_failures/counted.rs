@@ -50,8 +50,9 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     all.is_confirmed |= refused > 0.0 || requests.has_notable_errors();
 }
 
-/// Detects that clients repeat their failed requests: there are far more errors than missing successful requests. Returns the share
-/// of the errors that are certainly different requests, or `None` without such repetitions.
+/// Detects that clients repeat their failed requests: there are far more errors than missing successful requests. For example, if the
+/// successful requests fall from 1000 to 800 per second and there are 1000 errors per second, each failed request was sent about five
+/// times. Returns the share of the errors that are certainly different requests, or `None` without such repetitions.
 fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) -> Option<f64> {
     let fall = before.likely - latest.successful;
     let chance = 2.0 * compute_deviation(before.likely, latest.seconds);
@@ -115,7 +116,8 @@ fn measure_new_errors(requests: &NodeRequests, latest: &RequestRates) -> f64 {
     round_to_requests(new, latest)
 }
 
-/// Rounds a difference of rates to whole requests, so that nothing is left of equal ones.
+/// Returns 0 for a difference of rates that amounts to less than half a request in the measured time, and else the difference itself. So
+/// two equal rates leave no rounding error.
 fn round_to_requests(rate: f64, latest: &RequestRates) -> f64 {
     if rate * latest.seconds < 0.5 { 0.0 } else { rate }
 }

@@ -30,7 +30,6 @@ const ROLES: [&str; 20] = [
     role::LOST_KEYS,
 ];
 
-/// The nodes of each role.
 struct Roles(BTreeMap<&'static str, Vec<NodeId>>);
 
 impl Roles {

@@ -9,10 +9,8 @@ use rce_cluster::model::formats::{capitalize, format_percent};
 use rce_cluster::model::impact::Impact;
 use rce_cluster::shard::{Votes, find_winner};
 
-/// The most nodes that a summary names.
 const MAX_NAMED: usize = 3;
 
-/// The text of the finding that carries a group.
 pub(super) struct GroupText {
     pub(super) headline: String,
     pub(super) details: String,

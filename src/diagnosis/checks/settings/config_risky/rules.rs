@@ -9,9 +9,7 @@ use rce_cluster::model::check_limits::risky_settings::{
 };
 use rce_cluster::shard::replicas_of;
 
-/// The rule for one setting.
 pub(super) struct Rule {
-    /// Name of the setting.
     pub(super) setting: &'static str,
     /// The recommended value.
     pub(super) set: &'static str,
@@ -21,9 +19,8 @@ pub(super) struct Rule {
     pub(super) find_risk: for<'a> fn(&Context<'a>, Node<'a>) -> Option<Risk<'a>>,
 }
 
-/// A risky value.
 pub(super) struct Risk<'a> {
-    /// Why it is risky.
+    /// Why the value is risky.
     pub(super) why: String,
     /// What to set instead. Empty unless the situation is [`BETTER_VALUES_KNOWN`].
     pub(super) changes: Vec<SettingChange<'a>>,

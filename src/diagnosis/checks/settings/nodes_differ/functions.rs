@@ -6,7 +6,6 @@ use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
 use rce_cluster::model::formats::join_first;
 
-/// The finding about primaries that have fewer libraries or functions than another.
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
     // A provider copies the functions to a new shard before that gets slots.
     let is_managed = context.view.facts.is_managed();

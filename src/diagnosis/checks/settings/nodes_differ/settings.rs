@@ -24,7 +24,6 @@ const CLIENT_SETTINGS: [(&str, bool); 9] = [
 /// Nodes that should have the same value, by their values.
 type Group<'a> = BTreeMap<&'a str, Vec<Node<'a>>>;
 
-/// The finding about the settings that are not the same on these nodes.
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
     let mut differences = Vec::new();
     let mut evidence = Vec::new();

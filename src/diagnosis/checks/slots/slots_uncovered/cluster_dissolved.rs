@@ -5,7 +5,6 @@ use super::start_finding;
 use crate::checks::prelude::*;
 use rce_cluster::model::address::Target;
 
-/// The finding for the slots of a cluster that has dissolved.
 pub(super) fn build_finding(context: &Context<'_>) -> Finding {
     let nodes = &context.view.non_members;
     let why = "the nodes reply, but none knows another or owns slots any more. They have lost their nodes.conf, or were reset";

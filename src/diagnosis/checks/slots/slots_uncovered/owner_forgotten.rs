@@ -12,7 +12,6 @@ pub(super) fn is_forgotten(context: &Context<'_>, owner: &Member) -> bool {
     context.view.node_tables.iter().any(|reported| reported.table.row(owner.id).is_none())
 }
 
-/// The finding for the slots of one owner that was forgotten.
 pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotSet) -> Finding {
     let members = context.view.members.iter().filter(|member| member.cluster_nodes().is_some());
     let without = members.filter(|peer| peer.row_of(owner.id).is_none()).collect_vec();

@@ -26,23 +26,22 @@ struct Replica<'a> {
     member: &'a Member,
     keys: u64,
     link_up: bool,
-    /// Its last loss of keys since the primary was there.
+    /// The replica's last loss of keys since the primary was last there.
     loss: Option<KeyLoss>,
 }
 
 impl Replica<'_> {
-    /// Whether it still has keys of the lost primary. If its link is up, its keys are those of the node that replaced the
-    /// primary.
+    /// Whether the replica still has keys of the lost primary. If its link is up, its keys come from the node that replaced the primary.
     fn has_the_keys(&self) -> bool {
         self.keys > 0 && !self.link_up
     }
 
-    /// Whether it has copied keys from the node at the old address, and not fewer than before.
+    /// Whether the replica has copied keys from the node at the old address, and has no fewer keys than before.
     fn has_copied_keys(&self) -> bool {
         self.keys > 0 && self.link_up && self.loss.is_none()
     }
 
-    /// Describes the keys that it holds now and those that it lost.
+    /// Describes the keys that the replica holds, and the keys that it has lost.
     fn describe_keys(&self, context: &Context<'_>) -> String {
         let lost = self.loss.map(|loss| format!(", {}", loss.describe(context.view.polled_at)));
         let copied = if self.link_up { ", copied from the node at the old address" } else { "" };
@@ -50,7 +49,6 @@ impl Replica<'_> {
     }
 }
 
-/// The finding for the slots of one owner that is gone.
 pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotSet) -> Finding {
     let replicas: Vec<Replica<'_>> = rank_replicas(context.view, failover_candidates(context.view, owner))
         .into_iter()

@@ -115,7 +115,7 @@ fn add_promotion(
     finding.in_situation(situation::REPLICA_HAS_THE_KEYS)
 }
 
-/// The remedy for a replica with an outdated epoch. It needs no votes, so a majority must agree that the owner has failed.
+/// Adds the takeover for a replica with an outdated epoch. A takeover needs no votes, so a majority must agree that the owner has failed.
 fn add_takeover(finding: Finding, owner: &Member, replica: &Member) -> Finding {
     let failed = owner.is_failed.then_some(owner);
     finding

@@ -12,7 +12,6 @@ use rce_cluster::shard::{
     would_take_unassigned_slots,
 };
 
-/// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = with_absent_nodes_of_its_shards(context, choose_new_owner(context, slots));
     without_former_owners(context, finding)

@@ -24,7 +24,8 @@ pub(super) fn find_tied_primary<'a>(view: &'a ClusterView, node: &Member) -> Opt
     view.member(tied.id).filter(|primary| find_liveness(view, primary) != Liveness::Replying)
 }
 
-/// The commands that give a primary a higher epoch. The last one has its effect when gossip has spread that of the others.
+/// Writes the commands that give a primary a higher epoch. The last `CLUSTER BUMPEPOCH` goes to the primary itself. It takes effect only
+/// when gossip has spread the epochs that the other nodes have raised.
 pub(super) fn write_bumps(view: &ClusterView, node: &Member) -> Result<Vec<NodeCommand>, Stop> {
     let (_, target) = find_replying(view, node.id)?;
     let knows_higher_epoch = node.cluster_info().is_some_and(|info| info.current_epoch > node.config_epoch);
