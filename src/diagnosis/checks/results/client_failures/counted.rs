@@ -32,7 +32,7 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
 
     let Some(latest) = &requests.latest else { return };
     let left_out = if node.member.owns_slots() { &REPEATED[..] } else { &REPEATED[..1] };
-    let refused = round_to_requests(latest.refused_by_state() - sum_codes(latest, left_out), latest);
+    let refused = drop_rounding_error(latest.refused_by_state() - sum_codes(latest, left_out), latest);
     let rate = refused + measure_new_errors(requests, latest);
     if rate <= 0.0 {
         return;
@@ -68,7 +68,7 @@ pub(super) fn add_unexpected_refusals(all: &mut ClientFailures, requests: &NodeR
     }
 
     let Some(latest) = &requests.latest else { return };
-    all.failed.add_counted(round_to_requests(sum_codes(latest, &REPEATED), latest), latest.seconds, 0.0);
+    all.failed.add_counted(drop_rounding_error(sum_codes(latest, &REPEATED), latest), latest.seconds, 0.0);
 }
 
 fn add_redirects(
@@ -113,11 +113,11 @@ fn sum_codes(rates: &RequestRates, codes: &[&str]) -> f64 {
 fn measure_new_errors(requests: &NodeRequests, latest: &RequestRates) -> f64 {
     let other = latest.failed() - latest.refused_by_state() + requests.count_failed_logins(latest);
     let new = if other > 2.0 * requests.usual_errors { other - requests.usual_errors } else { 0.0 };
-    round_to_requests(new, latest)
+    drop_rounding_error(new, latest)
 }
 
 /// Returns 0 for a difference of rates that amounts to less than half a request in the measured time, and else the difference itself. So
 /// two equal rates leave no rounding error.
-fn round_to_requests(rate: f64, latest: &RequestRates) -> f64 {
+fn drop_rounding_error(rate: f64, latest: &RequestRates) -> f64 {
     if rate * latest.seconds < 0.5 { 0.0 } else { rate }
 }
