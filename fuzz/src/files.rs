@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use redis_cluster_exporter::config::{self, Config, ConfigErrors, Sources, web_config};
 use tempfile::TempDir;
 
+use super::Outcome;
 use super::disclosure::{Form, SECRET, hides};
 
 /// A temporary directory with the certificate and key that valid files refer to.
@@ -20,7 +21,8 @@ static PLACE: LazyLock<TempDir> = LazyLock::new(|| {
 });
 
 /// Loads the bytes as the configuration, as YAML and as TOML.
-pub fn config(bytes: &[u8]) {
+pub fn config(bytes: &[u8]) -> Outcome {
+    let mut outcome = Outcome::Refused;
     for form in [Form::Yaml, Form::Toml] {
         let file = write(form, bytes);
         let hidden = std::str::from_utf8(bytes).is_ok_and(|text| hides(text, form, is_secret));
@@ -30,14 +32,16 @@ pub fn config(bytes: &[u8]) {
                 check_consistency(&config);
                 let shown = format!("{config:?}");
                 assert!(!hidden || !shown.contains(SECRET), "shown in {shown}");
+                outcome = Outcome::Accepted;
             }
             Err(errors) => check_errors(&errors, hidden),
         }
     }
+    outcome
 }
 
 /// Loads the bytes as the web configuration, which is YAML.
-pub fn web_config(bytes: &[u8]) {
+pub fn web_config(bytes: &[u8]) -> Outcome {
     let file = write(Form::Yaml, bytes);
     let hidden = std::str::from_utf8(bytes).is_ok_and(|text| hides(text, Form::Yaml, is_web_secret));
 
@@ -48,6 +52,7 @@ pub fn web_config(bytes: &[u8]) {
     if let Err(errors) = &reading.outcome {
         check_errors(errors, hidden);
     }
+    Outcome::of(&reading.outcome)
 }
 
 fn write(form: Form, bytes: &[u8]) -> PathBuf {

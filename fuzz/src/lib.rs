@@ -9,6 +9,21 @@ pub mod nodes;
 pub mod paste;
 pub mod polls;
 
+/// What the exporter made of an input. Most checks apply only to accepted inputs, so they prove nothing if all inputs are refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// The exporter has parsed the input.
+    Accepted,
+    /// The exporter has rejected the input with an error.
+    Refused,
+}
+
+impl Outcome {
+    fn of<T, E>(result: &Result<T, E>) -> Self {
+        if result.is_ok() { Self::Accepted } else { Self::Refused }
+    }
+}
+
 #[allow(dead_code, reason = "shared with the tests")]
 #[path = "../../tests/common/html_page.rs"]
 mod markup;

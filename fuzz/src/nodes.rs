@@ -8,6 +8,7 @@ use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
 use redis_cluster_exporter::model::reply::Reply;
 use redis_cluster_exporter::parse::{self, ParseCache};
 
+use super::Outcome;
 use super::polls::{Poll, judged, node, sound};
 
 /// Separates the replies to two polls in an input. Text replies never contain this byte.
@@ -20,11 +21,12 @@ const CLUSTER_NODES: &str =
     "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa 127.0.0.1:7001@17001 myself,master - 0 0 1 connected 0-16383\n";
 
 /// Parses the input as `INFO` replies of two polls, and as `CLUSTER INFO` replies.
-pub fn info(bytes: &[u8]) {
+pub fn info(bytes: &[u8]) -> Outcome {
     let texts = two(bytes).map(|text| Reply::Bulk(text.to_vec()));
     let as_info = |text: &Reply| with(&["info", "info_commandstats", "info_latencystats"], text);
     let as_cluster_info = |text: &Reply| with(&["cluster_info"], text);
 
+    let mut outcome = Outcome::Refused;
     for replies in [texts.each_ref().map(as_info), texts.each_ref().map(as_cluster_info)] {
         let snapshot = read_twice(&replies);
 
@@ -34,13 +36,17 @@ pub fn info(bytes: &[u8]) {
         if let Ok(cluster_info) = &snapshot.cluster_info {
             check_lookups(&cluster_info.lines);
         }
+        if snapshot.query_result.is_ok() {
+            outcome = Outcome::Accepted;
+        }
 
         sound(&judged(&replies.map(Poll::of)));
     }
+    outcome
 }
 
 /// Parses the input as `CLUSTER NODES` replies of two polls.
-pub fn cluster_nodes(bytes: &[u8]) {
+pub fn cluster_nodes(bytes: &[u8]) -> Outcome {
     let replies = two(bytes).map(|text| with(&["cluster_nodes"], &Reply::Bulk(text.to_vec())));
     let snapshot = read_twice(&replies);
 
@@ -56,11 +62,12 @@ pub fn cluster_nodes(bytes: &[u8]) {
     }
 
     sound(&judged(&replies.map(Poll::of)));
+    Outcome::of(&snapshot.query_result)
 }
 
 /// Parses the input as all other replies: one RESP map from command names to replies.
-pub fn arrays(bytes: &[u8]) {
-    let Some(map) = Reply::from_resp(bytes) else { return };
+pub fn arrays(bytes: &[u8]) -> Outcome {
+    let Some(map) = Reply::from_resp(bytes) else { return Outcome::Refused };
 
     let mut printed = Vec::new();
     map.write_resp(&mut printed);
@@ -75,6 +82,7 @@ pub fn arrays(bytes: &[u8]) {
     }
 
     sound(&judged(&[Poll::of(replies.clone()), Poll::of(replies)]));
+    Outcome::of(&snapshot.query_result)
 }
 
 const ADDRESS: &str = "127.0.0.1:7001";

@@ -6,10 +6,12 @@ use redis_cluster_exporter::status::check_report::{
     BriefOptions, TextOptions, render_paste_json, render_paste_text,
 };
 
+use super::Outcome;
+
 /// Judges the bytes as pasted text, and renders both reports.
-pub fn paste(bytes: &[u8]) {
+pub fn paste(bytes: &[u8]) -> Outcome {
     let text = PastedText { name: "paste".to_owned(), bytes: bytes.to_vec() };
-    let Ok(paste) = judge_texts(&AnalysisSettings::default(), vec![text]) else { return };
+    let Ok(paste) = judge_texts(&AnalysisSettings::default(), vec![text]) else { return Outcome::Refused };
 
     assert!(!paste.replies.is_empty(), "{paste:?}");
     assert!(!paste.limits.is_empty(), "{paste:?}");
@@ -29,4 +31,5 @@ pub fn paste(bytes: &[u8]) {
     for finding in json["clusters"][0]["findings"].as_array().expect("a list") {
         assert!(finding["cause"].is_string() || finding["steps"][0].is_object(), "no step: {finding}");
     }
+    Outcome::Accepted
 }

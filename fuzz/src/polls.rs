@@ -17,6 +17,7 @@ use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
 use redis_cluster_exporter::status::{self, ClusterStatus, api, check_report};
 
+use super::Outcome;
 use super::markup::Page;
 use super::samples::Samples;
 
@@ -69,14 +70,19 @@ impl Poll {
 }
 
 /// Analyzes several polls, given as one RESP array, and checks all pages for the last one.
-pub fn polls(bytes: &[u8]) {
-    let Some(Reply::Array(polls)) = Reply::from_resp(bytes) else { return };
+pub fn polls(bytes: &[u8]) -> Outcome {
+    let Some(Reply::Array(polls)) = Reply::from_resp(bytes) else { return Outcome::Refused };
     let polls: Vec<_> = polls.iter().take(MOST_POLLS).filter_map(Poll::read).collect();
-    if !polls.is_empty() {
-        let result = judged(&polls);
-        sound(&result);
-        presentable(&result);
+    if polls.is_empty() {
+        return Outcome::Refused;
     }
+
+    let result = judged(&polls);
+    sound(&result);
+    presentable(&result);
+
+    let has_parsed_node = result.view.members.iter().any(|node| node.info().is_some());
+    if has_parsed_node { Outcome::Accepted } else { Outcome::Refused }
 }
 
 /// The replies of a node, from pairs of command name and reply. The first pair counts if a name is repeated.

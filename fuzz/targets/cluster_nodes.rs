@@ -3,4 +3,6 @@
 use libfuzzer_sys::fuzz_target;
 use redis_cluster_exporter_fuzz::nodes;
 
-fuzz_target!(|bytes: &[u8]| nodes::cluster_nodes(bytes));
+fuzz_target!(|bytes: &[u8]| {
+    nodes::cluster_nodes(bytes);
+});

@@ -6,24 +6,31 @@ use std::fs;
 use std::path::Path;
 
 use super::fuzz_seeds::{self, Seed};
-use crate::fuzz::{files, mutate, nodes, paste, polls};
+use crate::fuzz::{Outcome, files, mutate, nodes, paste, polls};
 use redis_cluster_exporter::model::reply::Reply;
 
 /// Runs a target with its initial inputs and with those that once failed, or writes them to `FUZZ_CORPUS`.
-fn run_inputs(target: &str, mut seeds: Vec<Seed>, run: fn(&[u8])) {
+fn run_inputs(target: &str, mut seeds: Vec<Seed>, run: fn(&[u8]) -> Outcome) {
     assert!(seeds.len() > 5, "{} seeds", seeds.len());
     seeds.extend(fuzz_seeds::kept("found", target));
+
     if let Ok(corpus) = std::env::var("FUZZ_CORPUS") {
         let dir = Path::new(&corpus).join(target);
         fs::create_dir_all(&dir).unwrap();
-        seeds.iter().for_each(|seed| fs::write(dir.join(&seed.name), &seed.bytes).unwrap());
+        for seed in &seeds {
+            fs::write(dir.join(&seed.name), &seed.bytes).unwrap();
+        }
         return;
     }
+
+    let mut outcomes = Vec::new();
     for Seed { name, bytes } in &seeds {
         // The test runner shows this only for a failed test.
         println!("{target}: {name}");
-        run(bytes);
+        outcomes.push(run(bytes));
     }
+
+    assert!(outcomes.contains(&Outcome::Accepted), "{target} has refused all inputs");
 }
 
 #[test]
@@ -61,7 +68,7 @@ fn paste_inputs_pass() {
     run_inputs("paste", fuzz_seeds::paste(), paste::paste);
 }
 
-/// Otherwise the parsers behind RESP would never run during fuzzing.
+/// Without valid RESP, the parsers behind it would never run during fuzzing.
 #[test]
 fn mutated_resp_is_valid_resp() {
     let reverse: mutate::Bytes = |bytes, size, _| {
@@ -70,6 +77,7 @@ fn mutated_resp_is_valid_resp() {
     };
     let seed = fuzz_seeds::arrays().swap_remove(0).bytes;
     let mut seen = std::collections::BTreeSet::new();
+
     for number in 0..500 {
         let mut data = seed.clone();
         data.resize(seed.len() * 2, 0);
@@ -78,5 +86,6 @@ fn mutated_resp_is_valid_resp() {
         Reply::from_resp(&data[..size]).unwrap();
         seen.insert(data[..size].to_vec());
     }
+
     assert!(seen.len() > 250, "{} of 500 differ", seen.len());
 }
