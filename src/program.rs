@@ -88,11 +88,11 @@ pub fn main() -> ExitCode {
 /// Runs a command in the runtime of async tasks, with as many open files as the system allows.
 fn run_in_runtime(cli: &Cli) -> ExitCode {
     run::open_files_limit::raise_limit();
-    // One thread: polls mostly wait for sockets, and moving them between threads costs more than the work itself.
+    // The runtime has one thread. Polls mostly wait for sockets, and moving them between threads costs more than the work itself.
     let error = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
             let code = runtime.block_on(run_command(cli));
-            // Does not wait for blocking tasks, such as the comparison of a password with its hash.
+            // The shutdown does not wait for blocking tasks, such as the comparison of a password with its hash.
             runtime.shutdown_background();
             return code;
         }
@@ -105,7 +105,7 @@ fn run_in_runtime(cli: &Cli) -> ExitCode {
     }
 }
 
-/// Reads the configuration and runs the command. Some commands need no valid one.
+/// Reads the configuration and runs the command. Some commands need no valid configuration.
 async fn run_command(cli: &Cli) -> ExitCode {
     let sources = cli.sources(environment(PREFIX));
     let config = match &cli.command {
@@ -246,18 +246,15 @@ fn print_usage(error: clap::Error) -> ExitCode {
     })
 }
 
-/// Prints an error, and returns this exit code.
 fn fail(error: impl ToString, code: u8) -> ExitCode {
     print_error(&error.to_string());
     ExitCode::from(code)
 }
 
-/// Prints the output of a command.
 fn print(text: &str) -> ExitCode {
     ExitCode::from(output::print(text, 0, FAILED))
 }
 
-/// Prints a page of the reference.
 fn print_page(markdown: &str) -> ExitCode {
     print(&run::reference::format_for_output(markdown))
 }

@@ -265,7 +265,8 @@ fn hide_general_flags(command: Command, general: &[Arg]) -> Command {
 }
 
 impl Cli {
-    /// The definition of the command line, in which the help of a command has its own flags. Those of `serve` are the general ones.
+    /// Builds the definition of the command line. The help of each command lists only its own flags. Only the help of `serve` lists the
+    /// general flags, too.
     pub fn definition() -> Command {
         let program = Self::command();
         let general: Vec<Arg> =
@@ -287,8 +288,8 @@ impl Cli {
             Some(Subcommand::Export(export)) => seeds.extend_from_slice(&export.seeds.seeds),
             Some(Subcommand::Capture(capture)) => seeds.extend_from_slice(&capture.seeds.seeds),
             Some(Subcommand::OkToStop(command)) => seeds.extend_from_slice(&command.seeds),
-            // Only the listen address is needed. But a configuration without seeds is invalid, and they may be given only on
-            // the command line of the running exporter.
+            // The health check needs only the listen address. It gets a dummy seed, because a configuration without seeds is invalid, and
+            // the real seeds may be only on the command line of the running exporter.
             Some(Subcommand::Healthcheck) => seeds = vec!["localhost".to_owned()],
             _ => {}
         }

@@ -81,7 +81,6 @@ impl ServedCluster {
         Self { name, labels, interval, results, started: Instant::now(), last_poll_end, metrics, page, json }
     }
 
-    /// Sets its owner and its environment.
     pub(crate) fn with_labels(self, labels: ClusterLabels) -> Self {
         Self { labels, ..self }
     }
@@ -91,7 +90,7 @@ impl ServedCluster {
         *self.last_poll_end.lock().unwrap_or_else(PoisonError::into_inner) = Some(next);
     }
 
-    /// When the loop continued after its last poll, or will.
+    /// When the poll loop continued after its last poll, or when it will continue.
     fn last_poll_end(&self) -> Option<Instant> {
         *self.last_poll_end.lock().unwrap_or_else(PoisonError::into_inner)
     }

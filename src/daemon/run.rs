@@ -59,11 +59,11 @@ struct RunningExporter {
 /// # Errors
 /// The web configuration is invalid, or the exporter cannot listen on an address.
 pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow::Result<()> {
-    // Before the first log line: from then on, a signal must shut the exporter down in order and not kill it.
+    // The signal handlers are set before the first log line. From that line on, a signal must cause an orderly shutdown.
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangups = signal(SignalKind::hangup())?;
-    // By default this signal kills a process that exceeds its limit for the size of files. With a handler, only the save fails.
+    // By default, SIGXFSZ kills a process that exceeds its limit for the size of files. With a handler, only the save fails.
     let _file_too_large = signal(SignalKind::from_raw(Signal::XFSZ.as_raw()))?;
 
     let access = config.web.config_file.as_deref().map(AccessControl::open).transpose()?;
@@ -129,7 +129,6 @@ fn log_warnings(config: &Config) {
     }
 }
 
-/// Listens on all configured addresses.
 fn listen(config: &Config) -> anyhow::Result<Vec<TcpListener>> {
     let listeners: Vec<_> = config.web.listen.iter().map(|it| http::listen(*it)).collect::<Result<_, _>>()?;
     let clusters = config.clusters.len();

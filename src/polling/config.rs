@@ -58,10 +58,10 @@ pub use selection::load_selected;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
 
-/// Reads and validates the configuration. To reload is to call it again with the same sources.
+/// Reads and validates the configuration. A reload calls this function again with the same sources.
 ///
 /// # Errors
-/// The file cannot be read or parsed, or any number of values is wrong; or, if none is, the same of the web
+/// The file cannot be read or parsed, or some values are wrong. If the configuration is valid, the errors are those of the web
 /// configuration.
 pub fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
     let mut report = errors::Report::default();
@@ -100,7 +100,7 @@ pub struct Config {
     /// The clusters that this exporter watches, in the order of the file; names are unique. None, if other exporters
     /// watch all that are configured.
     pub clusters: Vec<Arc<Cluster>>,
-    /// Its share of the configured clusters.
+    /// This exporter's share of the configured clusters.
     pub shard: ExporterShard,
     /// The HTTP server.
     pub web: Web,
@@ -147,11 +147,11 @@ pub struct Cluster {
     pub name: Arc<str>,
     /// Nodes from which all others are found; at least one.
     pub seeds: Vec<Target>,
-    /// User name and password; those in files are read at every connect.
+    /// User name and password. If they are in files, the files are read at every connect.
     pub credentials: Credentials,
     /// Present if connections to the nodes use TLS: `tls:` is given and not `false`, or a seed is `rediss://`.
     pub tls: Option<Tls>,
-    /// Announced address to the one that is used and shown instead.
+    /// Maps an address that a node announces to the address that is used and shown instead.
     pub address_map: BTreeMap<Address, Target>,
     /// Use and show announced host names instead of addresses, where there are any.
     pub prefer_hostnames: bool,

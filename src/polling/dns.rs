@@ -33,10 +33,8 @@ const MAX_FILE_BYTES: u64 = 64 * MIB;
 /// Names that are looked up at the same time. Each needs two sockets.
 const MAX_LOOKUPS: usize = 512;
 
-/// Default port of DNS servers.
 const DNS_PORT: u16 = 53;
 
-/// The system's hosts file.
 const HOSTS_FILE: &str = "/etc/hosts";
 
 /// Resolves host names.
@@ -107,7 +105,8 @@ impl Resolver {
 
     async fn look_up(&self, host: &str) -> Result<Vec<IpAddr>, NetError> {
         let configured = self.load_config()?;
-        // Not left to the library: for a name with only an IPv4 address in the hosts file, it would query DNS for IPv6.
+        // The hosts file is searched here and not by the library. For a name with only an IPv4 address in that file, the library would
+        // query DNS for IPv6.
         let in_hosts_file = find_in_hosts(&configured.hosts, host);
         if !in_hosts_file.is_empty() {
             return Ok(in_hosts_file);
@@ -122,7 +121,7 @@ impl Resolver {
         let name = Name::from(ip);
         let found = match configured.hosts.lookup_static_host(&Query::query(name.clone(), RecordType::PTR)) {
             Some(found) => Ok(found),
-            // DNS has no names for these.
+            // DNS has no names for loopback addresses.
             None if ip.is_loopback() => return Some(Vec::new()),
             None => {
                 self.query_servers(&configured, |server| server.lookup(name.clone(), RecordType::PTR)).await

@@ -25,11 +25,11 @@ pub struct ExporterMetrics {
     clusters: Mutex<BTreeMap<Arc<str>, Arc<ClusterCounters>>>,
     /// The last reload of the configuration.
     pub reload: LastReload,
-    /// Whether it changed settings that need a restart.
+    /// Whether the last reload changed settings that need a restart.
     pub restart_required: AtomicBool,
     web_reload: OnceLock<Arc<LastReload>>,
     requests: Mutex<BTreeMap<(String, u16), u64>>,
-    /// Each open HTTP connection holds a clone.
+    /// Counts the open HTTP connections: each of them holds a clone.
     connections: Arc<()>,
     started_at: Option<MonotonicTime>,
     proc_files: process::ProcFiles,

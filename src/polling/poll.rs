@@ -125,7 +125,7 @@ impl Poller {
     ) -> Self {
         let resolver = context.resolver.clone().unwrap_or_else(Resolver::system);
         let mut connector = Connector::new(Arc::clone(cluster), poll_settings.timeout, Arc::clone(&resolver));
-        // So that a node that is back is connected to by the second poll at the latest.
+        // With this limit on the backoff, a node that has returned is connected to by the second poll at the latest.
         connector.max_backoff = poll_settings.interval + poll_settings.interval / 2;
         connector.counters = Arc::clone(&context.counters);
         let connector = Arc::new(connector);
@@ -227,7 +227,7 @@ impl Poller {
                 snapshots = pinger.watch_poll(self.query_within_limit()) => snapshots,
             };
 
-            // Never interrupted: the history is on another thread meanwhile.
+            // A shutdown never interrupts the analysis, because the history may be on another thread meanwhile.
             let result = self.analyze(snapshots).await;
             pinger.set_nodes(self.nodes.list_pinged(&result));
             publish(result, &self.history);
@@ -397,7 +397,8 @@ impl Poller {
         (replies, Snapshots { joined: Some(view), wall_clock: system_clock::wall_clock(), ..poll })
     }
 
-    /// Queries `targets` in a cluster of so many `members`, and adds their snapshots to `poll`, followed by those of `unresolved` seeds.
+    /// Queries `targets`, and adds their snapshots to `poll`, followed by those of the `unresolved` seeds. `members` is the size of the
+    /// cluster.
     async fn query_round(
         &mut self,
         targets: &BTreeSet<Target>,

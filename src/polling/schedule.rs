@@ -136,7 +136,7 @@ pub(crate) struct Schedule {
 /// What is due on one node.
 #[derive(Debug, Default)]
 pub(crate) struct NodeSchedule {
-    /// Whether CLUSTER NODES is due, in a large cluster. It stays so until it was sent.
+    /// Whether CLUSTER NODES is due, in a large cluster. The command stays due until it was sent.
     table: TableDue,
     /// Whether CLUSTER LINKS is due in this poll.
     links: bool,
@@ -144,9 +144,9 @@ pub(crate) struct NodeSchedule {
     /// Whether CONFIG GET is due in this poll. Only the settings show a hold, which keeps a replica waiting for its sync.
     settings: bool,
     command_stats: CommandStatsSchedule,
-    /// When all its keys are to be counted again, between the polls.
+    /// When all keys of the node are to be counted again, between the polls.
     pub(crate) next_key_count: MonotonicTime,
-    /// When its hot slots may be read again, between the polls.
+    /// When the hot slots of the node may be read again, between the polls.
     pub(crate) next_hot_slots: MonotonicTime,
 }
 
@@ -314,12 +314,11 @@ impl Schedule {
         }
     }
 
-    /// The schedule of one node.
     pub(crate) fn node(&mut self, target: &Target) -> &mut NodeSchedule {
         self.nodes.entry(target.clone()).or_default()
     }
 
-    /// Removes all other nodes.
+    /// Removes the schedules of the nodes that are not in `targets`.
     pub(crate) fn retain(&mut self, targets: &BTreeSet<Target>) {
         self.nodes.retain(|target, _| targets.contains(target));
     }

@@ -269,7 +269,7 @@ impl Access {
         let view =
             self.poll_from([&self.cluster.seeds[..], &self.further_seeds].concat(), login.clone()).await;
         let other_seeds = if view.non_members.iter().any(|node| node.is_seed && !node.is_alone) {
-            // The arguments lead to several clusters. The first seeds decide, not the most.
+            // The arguments lead to several clusters. The first seeds decide which cluster is meant, and not the majority of the seeds.
             self.cluster.seeds.clone()
         } else if !view.has_reply() {
             previous.known_addresses().into_iter().cloned().collect()

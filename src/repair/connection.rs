@@ -1,7 +1,7 @@
-//! A connection that sends any command to one server. No wait on it is endless, and no reply.
+//! A connection that sends any command to one server. Every wait has a time limit, and every reply has a size limit.
 //!
-//! The `redis` crate packs the commands. Its own connection is not used: it keeps several copies of a large value, and its time
-//! limit cannot tell a long transfer from a server that hangs.
+//! The `redis` crate packs the commands. Its own connection is not used: it keeps several copies of a large value, and its time limit
+//! cannot tell a long transfer from a server that hangs.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -175,7 +175,6 @@ impl Connection {
         Ok(Info::parse(&self.call_for_text(&["INFO"]).await?))
     }
 
-    /// Its node table.
     pub(super) async fn read_table(&mut self) -> Result<ClusterNodes> {
         parse_single_table(&self.call(&["CLUSTER", "NODES"]).await?)
             .ok_or_else(|| self.reject_reply("CLUSTER NODES"))

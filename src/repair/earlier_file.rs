@@ -31,10 +31,10 @@ const EARLIER: &str = "earlier";
 pub(super) struct EarlierFile {
     pub(super) path: PathBuf,
     pub(super) origin: Option<Origin>,
-    /// The member whose keys it has.
+    /// The member whose keys the file has.
     pub(super) node: Option<NodeId>,
     pub(super) is_empty: bool,
-    /// Whether it was saved in the present incident of that member.
+    /// Whether the file was saved in the present incident of that member.
     pub(super) is_current: bool,
     pub(super) end: Option<IncidentEnd>,
 }

@@ -5,7 +5,6 @@ use rce_cluster::model::errors::QueryError;
 use rce_daemon::run::exit_code::{FAILED, INVALID, UNKNOWN};
 use rce_diagnosis::operations::decision::Refusal;
 
-/// The result of an operation, or of a part of one.
 pub(super) type Result<T> = std::result::Result<T, RepairError>;
 
 /// Why an operation ends without its result.
@@ -23,7 +22,7 @@ pub(super) enum RepairError {
     /// A signal has arrived.
     #[error("Interrupted.")]
     Interrupted,
-    /// The result is not there.
+    /// The operation has run, but has not reached its result.
     #[error("Failed: {0}")]
     Failed(String),
     /// A server has replied with an error. `command` has only the name of the command.
@@ -50,7 +49,6 @@ pub(super) enum RepairError {
 }
 
 impl RepairError {
-    /// A refusal with this reason.
     pub(super) fn refuse(reason: impl Into<String>) -> Self {
         Refusal::Unsafe(reason.into()).into()
     }

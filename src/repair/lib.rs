@@ -216,7 +216,7 @@ async fn run_with_logins(session: &mut Session, command: &Repair) -> Result<()> 
 async fn run_operation(session: &mut Session, command: &Repair) -> Result<()> {
     let operation = &command.operation;
     let view = loop {
-        // These also work on a server that is in no cluster.
+        // `hold`, `release` and `save` also work on a server that is in no cluster.
         let view = match operation {
             Operation::Hold(_) | Operation::Release(_) | Operation::Save(_) => session.look().await,
             _ => session.reach_cluster().await?,

@@ -33,7 +33,6 @@ const READS: [&[&str]; 26] = [
 /// Commands whose second word belongs to their name.
 const CONTAINERS: [&str; 6] = ["ACL", "CLIENT", "CLUSTER", "CONFIG", "FUNCTION", "MEMORY"];
 
-/// Commands that are sent together.
 #[derive(Default)]
 pub(super) struct Pipeline {
     pub(super) bytes: Vec<u8>,

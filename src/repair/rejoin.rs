@@ -61,7 +61,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
 async fn bring_back(session: &mut Session, files: &mut Files<'_>) -> Result<Option<String>> {
     let arguments = files.arguments;
 
-    // Before the wait, so that a signal finds the holds to name.
+    // The holds are looked up before the wait, so that the run can name them if a signal ends it.
     find_holders(session, arguments).await?;
     if session.rejoin_group.is_some() {
         require_return(session, &arguments.node).await?;

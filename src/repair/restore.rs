@@ -32,11 +32,10 @@ use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
 use rce_polling::system_clock::wall_time;
 
-/// The way on for a person who follows a decision to restore, although no step has written its file.
+/// The message for a person who wants to restore a file that no step has written.
 const NO_FILE: &str = "there is no such file. To restore from a copied data directory, load it into a temporary server, and give the \
     HOST:PORT of that server in place of the file.";
 
-/// Where the keys come from.
 enum Source<'a> {
     File(&'a mut KeyReader),
     /// A stream from another cluster, and the slots that were found empty.
@@ -87,7 +86,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
     session.conclude(result).await
 }
 
-/// Adds the commands of a restore, and what it cannot do. `keys` names them, as in "the 5 keys of NODE".
+/// Adds to the announcement the commands of a restore, and what a restore cannot do. `keys` describes the keys, as in "the 5 keys of NODE".
 pub(super) fn announce(mut announcement: Announcement, view: &ClusterView, keys: &str) -> Announcement {
     for owner in list_owners_awaiting_coverage(view) {
         announcement = announcement.send(&owner, format!("CONFIG SET {FULL_COVERAGE} no, until the end"));
@@ -101,7 +100,7 @@ pub(super) fn announce(mut announcement: Announcement, view: &ClusterView, keys:
         .caution(format!("Keys that clients have deleted since come back, out of {keys}."))
 }
 
-/// Restores the keys in `slots` from a file that is known to be complete, and to have so many keys. It does not ask.
+/// Restores the keys in `slots` from a file that is known to be complete, and whose number of keys is known. It does not ask the person.
 pub(super) async fn restore_file(
     session: &mut Session,
     path: &Path,

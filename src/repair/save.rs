@@ -78,7 +78,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     // What has gone to standard output cannot be taken back for another login.
     session.has_changed |= path == Path::new("-");
     let _permit = session.reserve_transfer().await;
-    // The waits can be long, and the origin must have the offset at which the copy begins.
+    // The server is read again, because the waits can be long, and the origin must have the offset at which the copy begins.
     let mut server = session.connect(&target).await?;
     let info = server.read_info().await?;
     let mut file = file.with_origin(&session.read_origin(&mut server, &info).await?);

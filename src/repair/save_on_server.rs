@@ -22,7 +22,7 @@ const STALL_LIMIT: Duration = Duration::from_secs(60);
 struct ServerFile {
     command: &'static str,
     title: &'static str,
-    /// The setting with its name in the data directory.
+    /// The setting that has the name of the file in the data directory.
     name_setting: &'static str,
     /// The field of INFO with the result.
     status_field: &'static str,
@@ -103,7 +103,6 @@ pub(super) async fn keep_hidden_keys(
     Ok(())
 }
 
-/// A file that a server has written.
 struct WrittenFile {
     path: String,
     keys: u64,

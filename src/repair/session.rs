@@ -33,7 +33,6 @@ use undo::Leftovers;
 pub(super) use waits::{NODE_WAIT, PAUSE};
 use way_forward::write_access_flags;
 
-/// The state of one run.
 pub(super) struct Session {
     pub(super) access: Access,
     pub(super) terminal: Terminal,
@@ -57,11 +56,11 @@ pub(super) struct Session {
     /// The call of this run. `way_forward` has the operations that finish its work if it fails now.
     command: Repair,
     way_forward: Vec<Operation>,
-    /// The flags that these operations need, too.
+    /// The flags for the access to the cluster, which the operations in `way_forward` need, too.
     access_flags: Vec<String>,
-    /// Its part in a run with `--each`.
+    /// The part of this call in a run with `--each`.
     share: Option<Share>,
-    /// The nodes of all calls, if it is a part of `rejoin --each`.
+    /// The nodes of all calls, if this call is a part of `rejoin --each`.
     pub(super) rejoin_group: Option<Arc<RejoinGroup>>,
 }
 
@@ -88,7 +87,6 @@ impl Session {
         }
     }
 
-    /// Prints a line.
     pub(super) fn print(&self, text: impl AsRef<str>) {
         self.terminal.print(text.as_ref());
     }
@@ -121,7 +119,6 @@ impl Session {
         Ok(reported.await.filter(|id| self.view.member(*id).is_some()).ok_or(refusal)?)
     }
 
-    /// Connects to a server, and logs in.
     pub(super) async fn connect(&self, target: &Target) -> Result<Connection> {
         Connection::open(&self.access.create_connector(target, true), target, self.consent.clone()).await
     }

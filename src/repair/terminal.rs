@@ -21,7 +21,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a question waits. A process in a pod gets no signal when its `kubectl` is gone.
 const ANSWER_WAIT: Duration = Duration::from_secs(300);
 
-/// Long enough for the tokens of managed services.
+/// The longest password, in bytes. It is long enough for the tokens of managed services.
 const MAX_PASSWORD_BYTES: usize = 16 << 10;
 
 /// Whether a question has expired. Nobody is there to answer the next one then.
@@ -30,7 +30,6 @@ static HAS_EXPIRED: AtomicBool = AtomicBool::new(false);
 /// Only one question at a time may wait for an answer.
 static INPUT: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
-/// Prints messages and asks questions.
 #[derive(Clone, Copy)]
 pub(super) struct Terminal {
     pub(super) is_dry_run: bool,
@@ -67,7 +66,6 @@ impl Terminal {
         Vec::from_iter(text.split('\n').map(|line| format!("{}{line}", self.label))).join("\n")
     }
 
-    /// Prints a line on standard error.
     pub(super) fn print_error(self, text: &str) {
         print_error(&self.add_label(text));
     }
@@ -174,7 +172,7 @@ pub(super) fn read_password_line() -> Result<SecretString> {
     }
 }
 
-/// While it exists, the terminal does not show what is typed.
+/// Keeps the terminal from showing what is typed, until this value is dropped.
 struct HiddenInput(Termios);
 
 impl HiddenInput {

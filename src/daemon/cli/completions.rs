@@ -36,7 +36,7 @@ pub fn write_completions(shell: CompletedShell) -> String {
     clap_complete::generate(generator, &mut command, PROGRAM, &mut script);
     let script = String::from_utf8_lossy(&script);
     match shell {
-        // clap_complete 4.6 spells the dashes in the name of a program in two ways, and then finds no flags of commands.
+        // clap_complete 4.6 spells the dashes in the name of a program in two ways, so its script would find no flags of commands.
         CompletedShell::Bash => {
             script.replace(&PROGRAM.replace('-', "__subcmd__"), &PROGRAM.replace('-', "__"))
         }

@@ -42,7 +42,7 @@ const EXAMPLES: [(&str, &str); 36] = [
     ("completions", "bash"),
 ];
 
-/// Adds the example to the help of the command with this path, and of all below it.
+/// Adds an example to the help of the command with this path, and to the help of all its subcommands.
 pub(super) fn add_examples(command: Command, program: &str, path: &str) -> Command {
     let command = command.mut_subcommands(|below| {
         let path = format!("{path} {}", below.get_name());

@@ -69,7 +69,6 @@ pub enum Plan {
 }
 
 impl Plan {
-    /// The seeds of the command.
     pub(super) fn seeds(&self) -> &SeedArguments {
         match self {
             Self::Restart(plan) => &plan.seeds,

@@ -4,7 +4,7 @@ use clap::{Command, CommandFactory};
 
 use super::Cli;
 
-/// The first command whose name is near to a word.
+/// Finds the first command whose name `is_near` accepts.
 fn find_command(is_near: impl Fn(&str) -> bool) -> Option<String> {
     let cli = Cli::command();
     let mut names = cli.get_subcommands().map(Command::get_name).chain(["help"]);
@@ -37,7 +37,7 @@ const ELSEWHERE: [(&str, &str); 16] = [
 
 /// Accepts a seed, unless it is a command with one wrong letter.
 pub(super) fn parse_seed(text: &str) -> Result<String, String> {
-    // Released versions accept hosts such as `exports`: those are explained only if they cannot be resolved.
+    // Released versions accept hosts such as `exports`. So such a word is explained as a mistake only if it cannot be resolved.
     match find_command(|command| {
         !["export", "completions", "repair"].contains(&command) && strsim::levenshtein(text, command) <= 1
     }) {

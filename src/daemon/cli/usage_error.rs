@@ -36,7 +36,7 @@ pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
     error
 }
 
-/// The position of an unknown argument. The error has a flag without its value, and only the first letter after a single dash.
+/// Finds the position of an unknown argument. clap reports such a flag without its value, and only the first letter after a single dash.
 fn find_position(unknown: &str, arguments: &[String]) -> Option<usize> {
     let numbered = || arguments.iter().enumerate().skip(1);
     let whole = numbered().find(|(_, argument)| argument.split('=').next() == Some(unknown));
@@ -56,7 +56,7 @@ fn find_flag_name(argument: &str) -> Option<&str> {
     let mut flags = vec!["help".to_owned(), "version".to_owned()];
     list_flags(&Cli::command(), &mut flags);
     let words = flags.iter().flat_map(|flag| flag.split(SEPARATORS)).chain(OTHER_WORDS.split(' '));
-    // One mistake in a short word, and two in a long one.
+    // A name is near with one mistake in a short word, or two in a long word.
     let is_near = |typed: &str, known: &str| strsim::osa_distance(typed, known) <= (known.len() / 4).min(2);
     let is_name = name.len() == 1
         || flags.iter().any(|known| is_near(&name.replace(SEPARATORS, ""), &known.replace(SEPARATORS, "")))

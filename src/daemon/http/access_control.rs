@@ -1,7 +1,7 @@
 //! Access control of the HTTP server by the file of `--web.config.file`: TLS, passwords, a rate limit and response headers.
 //!
-//! With every connection and request, the file is read again if it has changed, or one that it names. A file with errors
-//! changes nothing and is logged once. Nor does one that would turn TLS or passwords off: a file that is being written is
+//! With every connection and request, the file is read again if it has changed, or if a file that it names has. A file with errors changes
+//! nothing and is logged once. A file that would turn TLS or passwords off changes nothing either, because a file that is being written is
 //! empty for a moment.
 
 use std::net::IpAddr;
@@ -26,7 +26,7 @@ use rce_polling::system_clock::now;
 const CHALLENGE: HeaderValue =
     HeaderValue::from_static("Basic realm=\"redis-cluster-exporter\", charset=\"UTF-8\"");
 
-/// Closes the connection of a client that is refused: others may need it.
+/// Closes the connection of a client that is refused, so that it does not count against the connection limit.
 const CLOSE: (HeaderName, HeaderValue) = (header::CONNECTION, HeaderValue::from_static("close"));
 
 /// Access control by a web configuration file.
@@ -41,7 +41,7 @@ pub struct AccessControl {
 struct LoadedFile {
     /// The state of the files when they were last read, whether or not they had errors.
     watched_files: WatchedFiles,
-    /// From the last file without errors.
+    /// The settings from the last reading that had no errors.
     config: Arc<WebConfig>,
     /// The tokens of the rate limit; `None` until the first request, and again after the rate limit has changed.
     tokens: Option<TokenBucket>,
@@ -49,11 +49,11 @@ struct LoadedFile {
 
 /// What a request may do.
 pub(super) enum Admission {
-    /// Everything.
+    /// The request may use every route.
     Full,
-    /// Read the status code of a health check: there are passwords, and probes have none.
+    /// The request gets only the status code of a health check. Passwords are configured, but the probes of an orchestrator send none.
     StatusOnly,
-    /// Nothing. This is the response.
+    /// The request is refused with this response.
     Refused(Response),
 }
 

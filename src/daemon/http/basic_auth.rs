@@ -17,10 +17,9 @@ use tokio::task::spawn_blocking;
 
 use rce_polling::config::web_config::Users;
 
-/// Passwords of one client address that may wait for bcrypt: other clients wait for no more than these.
+/// The most passwords of one client address that may wait for bcrypt. This limits how long one client can delay the others.
 const MAX_WAITING: usize = 4;
 
-/// The result of a password check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PasswordResult {
     Correct,
@@ -75,7 +74,7 @@ impl PasswordChecker {
         let Ok(permit) = Arc::clone(&self.bcrypt).acquire_owned().await else {
             return PasswordResult::TooManyWaiting;
         };
-        // An earlier request may have had the same password.
+        // While this request was waiting, an earlier request may have verified the same password.
         if known.is_some() && self.was_correct(name, hash, &password) {
             return PasswordResult::Correct;
         }
@@ -96,7 +95,7 @@ impl PasswordChecker {
         PasswordResult::Correct
     }
 
-    /// Compares the digests, in constant time.
+    /// Whether this is the last correct password of the user. The digests are compared in constant time.
     fn was_correct(&self, name: &str, hash: &SecretString, password: &SecretString) -> bool {
         let correct = self.correct.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(digest) = correct.get(name) else { return false };
@@ -111,14 +110,14 @@ impl PasswordChecker {
         Arc::clone(limit).try_acquire_owned().ok()
     }
 
-    /// Chooses the hash for an unknown name: always the same one for a name, and not predictable.
+    /// Returns the number that chooses the hash for an unknown user. A name always gets the same number, and a client cannot predict it.
     fn seed(&self, name: &str) -> u64 {
         let digest = hmac::sign(&self.key, name.as_bytes());
         digest.as_ref().first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes))
     }
 }
 
-/// All hashes have the same length, so that no two pairs give the same message.
+/// Joins a hash and a password into the input of a digest. All hashes have the same length, so no two pairs give the same input.
 fn message(hash: &SecretString, password: &SecretString) -> Vec<u8> {
     [hash.expose_secret(), password.expose_secret()].concat().into_bytes()
 }

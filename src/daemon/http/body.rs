@@ -10,8 +10,8 @@ use tokio::task::spawn_blocking;
 
 use super::gzip::GzipWriter;
 
-/// A body about more nodes than this takes milliseconds, and gets a thread of its own. For fewer that would save no time,
-/// and each thread takes memory.
+/// A body about more nodes than this takes milliseconds to write, so it is written on another thread. For fewer nodes a thread would save
+/// no time, and each thread takes memory.
 pub(super) const MANY_NODES: usize = 50;
 
 /// A response body.
@@ -27,7 +27,7 @@ pub struct Body {
 #[derive(Debug)]
 pub struct BodyError;
 
-/// Runs `make`, which makes a body about so many nodes.
+/// Runs `make`, which writes a body. The number of nodes in the body decides whether it runs on another thread.
 ///
 /// # Errors
 /// `make` failed or panicked.

@@ -24,7 +24,7 @@ const MANY_CONNECTIONS: usize = 16;
 /// How many connections there may be, and how long each may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnectionLimits {
-    /// Open connections. For another one, the server closes one of them.
+    /// The most open connections. At this limit, the server closes a connection before it serves a new one.
     pub max_connections: usize,
     /// Time from connecting to the end of the first request's header, TLS handshake included.
     pub header_timeout: Duration,
@@ -41,7 +41,8 @@ impl From<&Web> for ConnectionLimits {
         Self {
             max_connections: web.max_connections,
             header_timeout: web.header_timeout,
-            // Prometheus closes an idle connection after 5 minutes. If the server did, it could hit the next scrape.
+            // Prometheus closes an idle connection after 5 minutes. The server waits longer, because its own close could coincide with the
+            // next scrape.
             idle_timeout: Duration::from_secs(6 * 60),
             request_timeout: Duration::from_secs(60),
             shutdown_timeout: Duration::from_secs(5),
@@ -49,7 +50,6 @@ impl From<&Web> for ConnectionLimits {
     }
 }
 
-/// The open connections of a server.
 pub(super) struct ConnectionTable {
     limits: ConnectionLimits,
     connections: Vec<ClientConnection>,
@@ -62,7 +62,6 @@ struct ClientConnection {
     task: AbortHandle,
 }
 
-/// The requests of one connection.
 pub(super) struct Requests {
     times: Mutex<RequestTimes>,
     /// Tells the connection to close when the open requests have ended.
@@ -80,11 +79,11 @@ struct RequestTimes {
 /// What a connection is doing. At the connection limit, a `New` connection is closed before an `Idle` one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
-    /// It has had no request yet.
+    /// The connection has had no request yet.
     New,
-    /// It has no open request.
+    /// The connection has had a request, and has no open request.
     Idle,
-    /// It has an open request.
+    /// The connection has an open request.
     Busy,
 }
 
@@ -122,7 +121,6 @@ impl ConnectionTable {
         self.tasks.join_next().await.map(|_| ())
     }
 
-    /// Removes the connections that have closed from the table.
     pub(super) fn remove_closed(&mut self) {
         self.connections.retain(|connection| !connection.task.is_finished());
     }
@@ -160,7 +158,6 @@ impl ConnectionTable {
         }
     }
 
-    /// Closes the connections that have been in their phase for too long.
     pub(super) fn close_timed_out(&self) {
         for connection in &self.connections {
             let (phase, since) = connection.requests.phase();
@@ -198,7 +195,7 @@ impl ConnectionTable {
     }
 }
 
-/// What counts as one client: an IPv4 address or a network of IPv6, since each host has one of its own.
+/// Returns what counts as one client: an IPv4 address, or a whole IPv6 network, because one host can use all addresses of its network.
 fn network(client: IpAddr) -> IpAddr {
     match client.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),

@@ -71,8 +71,8 @@ impl<'a> AcceptHeader<'a> {
         Self(values.flat_map(|value| split(value, ',')).filter_map(Range::parse).collect())
     }
 
-    /// The weight of the first of these names that is accepted, from 0 to 1. Items for another than this `version` do not count,
-    /// unless that is empty.
+    /// Returns the weight, from 0 to 1, of the first of `names` that the header lists. Items that name another version than `version` are
+    /// ignored. With an empty `version`, all items count.
     fn quality(&self, names: &[&str], version: &str) -> f32 {
         for name in names {
             let named = self.0.iter().filter(|range| range.name.eq_ignore_ascii_case(name));

@@ -51,7 +51,7 @@ impl Default for GzipWriter {
 }
 
 impl GzipWriter {
-    /// Creates it with room for so many compressed bytes.
+    /// Creates a writer whose output has this capacity in bytes.
     pub(super) fn with_capacity(bytes: usize) -> Self {
         let mut compressor = SPARE_COMPRESSOR.take().unwrap_or_else(|| Compress::new(LEVEL, false));
         compressor.reset();
@@ -100,7 +100,7 @@ impl GzipWriter {
         let Stream { compressor, mut output, checksum, .. } = stream;
         SPARE_COMPRESSOR.set(Some(compressor));
         output.extend(checksum.crc.to_le_bytes());
-        // The format has the length modulo 2^32.
+        // gzip stores the length of the text modulo 2^32.
         output.extend((checksum.length as u32).to_le_bytes());
         Ok(output.into())
     }

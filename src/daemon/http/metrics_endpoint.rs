@@ -1,7 +1,7 @@
 //! `/metrics`: the metrics of all clusters, or of the one in `?cluster=NAME`; all their series, or the set in `?series=`.
 //!
-//! A response is made when a client asks for it, and served to all others for a second. So many clients cost no more than
-//! one, and those that read slowly share one text instead of taking 1.5 MB each with 100 nodes.
+//! A response is made when a client asks for it, and served to all other clients for a second. Many clients therefore cost no more than
+//! one. Clients that read slowly share one text, instead of taking 1.5 MB each with 100 nodes.
 
 use std::io;
 use std::sync::Arc;

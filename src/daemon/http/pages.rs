@@ -89,7 +89,7 @@ fn not_found(what: &str) -> Response {
     (StatusCode::NOT_FOUND, format!("404: there is no {what} of this name\n")).into_response()
 }
 
-/// Responds with a text about so many nodes.
+/// Responds with a page or a JSON text. The number of nodes in the text decides whether it is written on another thread.
 async fn send(
     headers: &HeaderMap,
     content_type: &'static str,
@@ -186,7 +186,7 @@ pub(super) async fn incident(
     page(&headers, 0, move || status::render_incident_page(&cluster.polled(), &incident)).await
 }
 
-/// The runbooks are compiled in, so that they can be read during an outage without the internet.
+/// Responds with the runbook of a check. The runbooks are compiled in, so that they can be read during an outage without the internet.
 pub(super) async fn runbook(
     State(app): State<Arc<AppState>>,
     Path(code): Path<String>,

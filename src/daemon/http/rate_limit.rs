@@ -13,7 +13,6 @@ pub(super) struct TokenBucket {
 }
 
 impl TokenBucket {
-    /// A full bucket.
     pub(super) fn new(rate: Rate, now: Instant) -> Self {
         Self { rate, full_at: now }
     }
@@ -21,7 +20,7 @@ impl TokenBucket {
     /// Takes a token.
     ///
     /// # Errors
-    /// There is none. Returns the seconds until there will be one, rounded up.
+    /// The bucket is empty. The error is the number of seconds until the next token, rounded up.
     pub(super) fn take(&mut self, now: Instant) -> Result<(), u64> {
         let Rate { interval, burst } = self.rate;
         let full_at = self.full_at.max(now) + interval;
@@ -56,7 +55,7 @@ mod tests {
         assert_eq!(bucket.take(at(2999)), Err(1));
         assert_eq!(bucket.take(at(3000)), Ok(()));
 
-        // Never more than the burst, however long there was no request.
+        // The bucket never holds more than the burst, however long there was no request.
         assert_eq!(bucket.take(at(3_600_000)), Ok(()));
         assert_eq!(bucket.take(at(3_600_000)), Ok(()));
         assert_eq!(bucket.take(at(3_600_000)), Err(2));

@@ -81,7 +81,7 @@ async fn middleware(
         Admission::Refused(response) => response,
     };
 
-    // The route instead of the path: clients must not be able to create series.
+    // The label has the route and not the path, because clients must not be able to create series.
     let handler = route.as_ref().map_or("other", MatchedPath::as_str);
     app.exporter.count_request(handler, response.status().as_u16());
 

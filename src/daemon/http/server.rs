@@ -63,7 +63,7 @@ pub async fn serve(
     let mut accepted = select_all(listeners.into_iter().map(|listener| Box::pin(accept(listener))));
     let mut check = interval(CHECK_INTERVAL);
     let mut shutdown = pin!(shutdown);
-    // At the connection limit, one client waits here until another connection is closed, all others in the kernel.
+    // At the connection limit, one client waits here until another connection is closed. All further clients wait in the kernel's queue.
     let mut waiting: Option<(TcpStream, SocketAddr)> = None;
 
     loop {
@@ -97,7 +97,6 @@ pub async fn serve(
     connections.shut_down().await;
 }
 
-/// The result of an attempt to accept a connection.
 enum Accepted {
     Client(TcpStream, SocketAddr),
     /// No file descriptor is free: as at the connection limit, another connection has to be closed first.
@@ -175,7 +174,7 @@ async fn serve_requests(
                 // first.
                 yield_now().await;
                 let response = response.await?;
-                // HTTP/2 does not send this header.
+                // HTTP/2 does not send the header `Connection: close`, so the server itself has to close the connection.
                 if response.headers().get(header::CONNECTION).is_some_and(|value| value == "close") {
                     requests.finish.notify_one();
                 }

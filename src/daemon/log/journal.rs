@@ -16,7 +16,7 @@ pub(super) fn is_standard_error() -> bool {
     stream.is_ok_and(|stream| std::env::var("JOURNAL_STREAM") == Ok(stream))
 }
 
-/// The priority of syslog at the beginning of a line, which the journal removes.
+/// Each row has the second of the poll, the second of the request, and the second at which the served body was made.
 pub(super) fn write_priority(level: Level) -> &'static str {
     match level {
         Level::ERROR => "<3>",

@@ -140,7 +140,7 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
     poller.poll().await
 }
 
-/// A single run cannot wait for the limits that suit a running exporter.
+/// Returns the cluster with shorter limits, because a single run cannot wait as long as a running exporter.
 fn shorten_limits(cluster: &Cluster) -> Cluster {
     let mut cluster = cluster.clone();
     cluster.limits.orphaned_keys_confirmations =

@@ -10,8 +10,8 @@ pub const FAILED: u8 = 1;
 /// No result: `check`, `ok-to-stop` or `plan` cannot tell.
 pub const UNKNOWN: u8 = 3;
 
-/// Input that cannot be used: command line, configuration or capture. `check` uses none of its own results for that, so that a
-/// mistyped flag is no incident.
+/// The input cannot be used: the command line, the configuration or a capture. This code differs from all results of `check`, so that a
+/// mistyped flag does not look like an incident.
 pub const INVALID: u8 = 4;
 
 /// A closed pipe, as shells show it for a program that SIGPIPE ended: 128 plus the number of the signal.

@@ -30,12 +30,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest body that is accepted, in bytes.
 const MAX_BODY_BYTES: usize = 64 << 20;
 
-/// A response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct HttpResponse {
-    /// Status code.
     pub(super) status: u16,
-    /// The body as text.
     pub(super) body: String,
 }
 
@@ -66,7 +63,7 @@ impl RequestError {
 
 /// Requests a path below `base`, whose user name and password are sent if it has them. `accept` is the content type.
 pub(super) async fn get(base: &Url, path: &str, accept: &str) -> Result<HttpResponse, String> {
-    // Without user name and password.
+    // Errors show only the origin of the URL, which has no user name and no password.
     let shown = base.origin().ascii_serialization();
     let response = timeout(TIMEOUT, send(base, path, accept)).await;
     match response.map_err(|_| format!("{shown} did not answer within {TIMEOUT:?}"))? {
@@ -77,7 +74,6 @@ pub(super) async fn get(base: &Url, path: &str, accept: &str) -> Result<HttpResp
     }
 }
 
-/// Describes a response whose body is above the limit.
 pub(super) fn describe_too_large(limit: usize) -> String {
     format!("a body of more than {limit} bytes, which is too large")
 }
@@ -128,9 +124,9 @@ pub(super) async fn exchange(
     let (sender, mut connection) = handshake.map_err(|error| RequestError::from_cause(&error))?;
 
     let mut response = pin!(maybe_done(read_response(sender, request, max_body_bytes)));
-    // The response reports the errors of the connection, too.
+    // The result of the connection is ignored, because the response reports the same errors.
     select(&mut response, &mut connection).await;
-    // This ends the connection, so that the response cannot wait for it.
+    // Taking the connection apart ends it, so the response cannot wait for it forever.
     let unparsed = connection.into_parts().read_buf;
     (&mut response).await;
 

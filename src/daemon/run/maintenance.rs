@@ -173,7 +173,7 @@ async fn cluster_names(exporter: &Url) -> Result<Vec<String>, MaintenanceError> 
     let HttpResponse { status, body } = ask(exporter, "/api/v1/clusters", "application/json").await?;
     let report: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
     let clusters = report["clusters"].as_array().ok_or_else(|| {
-        // Without user name and password.
+        // The error shows only the origin of the URL, which has no user name and no password.
         let address = exporter.origin().ascii_serialization();
         MaintenanceError::Exporter(format!(
             "{address} does not list its clusters, status {status}: {}",

@@ -66,7 +66,6 @@ pub fn check_pastes(settings: &AnalysisSettings, paths: &[PathBuf]) -> anyhow::R
     Ok(paste)
 }
 
-/// The files that were read.
 #[derive(Default)]
 struct Files {
     texts: Vec<PastedText>,

@@ -118,7 +118,7 @@ fn load_if_given(sources: &Sources) -> Result<Option<Config>, ConfigErrors> {
     }
 
     let mut sources = sources.clone().without_sharding();
-    // The exporter may get its seeds as arguments.
+    // The configuration may lack clusters, because the exporter can get its seeds as arguments.
     if !sources.has_clusters() {
         sources.seeds = vec![Export::EXAMPLE_SEED.to_owned()];
     }

@@ -46,10 +46,10 @@ pub(super) struct LoopStart {
 }
 
 impl Supervisor {
-    /// Polls until `stop` is set, and returns the history. After a panic the history is kept. After a second one without a
-    /// result in between it is dropped, because it may be the cause.
+    /// Polls until `stop` is set, and returns the history. The history is kept after one panic. It is dropped after a second panic without
+    /// a result in between, because it may be the cause.
     ///
-    /// A restored history is also dropped if it panics often with results in between, and its file is set aside: otherwise every
+    /// A restored history is also dropped if the polls panic often with results in between. Its file is then set aside: otherwise every
     /// restart of the exporter would bring the cause back.
     pub(super) async fn run(
         self,

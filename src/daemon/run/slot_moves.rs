@@ -107,7 +107,7 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
         let parts = if first.values().flatten().any(|stat| stat.cpu_micros.is_some()) { PARTS } else { 1 };
         for _ in 1..parts {
             tokio::time::sleep(interval / parts).await;
-            // A node that no longer replies fails the last reading, too.
+            // An error is ignored here, because a node that has stopped replying fails the last reading, too.
             between.extend(poller.query_slot_statistics(&first_poll.view).await);
         }
         tokio::time::sleep(interval / parts).await;

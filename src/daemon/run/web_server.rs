@@ -16,7 +16,6 @@ use rce_polling::config::Web;
 /// A listening socket and its configured address, which may have port 0.
 type BoundListener = (SocketAddr, Arc<TcpListener>);
 
-/// The running HTTP server.
 pub(super) struct WebServer {
     app: Arc<AppState>,
     settings: Web,

@@ -85,7 +85,7 @@ impl StateFile {
 
     /// Reads the state, and when it was saved. A file that cannot be used is reported, and set aside if that is possible.
     pub fn load(&mut self) -> Option<(SavedState, WallTime)> {
-        // The first save reports why there is no lock.
+        // An error of the lock is ignored here. The first save reports it.
         let has_lock = self.lock().is_ok();
         let read = self.read().inspect_err(|error| self.reject(error)).ok()?;
         self.is_replaceable = has_lock;
@@ -119,7 +119,7 @@ impl StateFile {
             Err(error) => Err(cannot("write", &path)(error)),
         };
         if saved.is_err() {
-            // On a full disk, others need the space.
+            // The incomplete file is removed, because other programs need the space if the disk is full.
             drop(fs::remove_file(&temporary));
         }
         saved
@@ -176,7 +176,8 @@ impl StateFile {
         let is_newer = matches!(error, FileError::Content(StateError::Newer(_)));
         let path = self.path("json");
         let aside = self.path(if is_newer { "newer" } else { "damaged" });
-        // A file cannot replace a directory. One that has content stays, and the error names it.
+        // A file cannot replace a directory, so an empty directory of that name is removed. A directory with content stays, and the error
+        // of the rename names it.
         drop(fs::remove_dir(&aside));
         if fs::symlink_metadata(&path).is_ok_and(|found| found.is_dir()) {
             drop(fs::remove_file(&aside));

@@ -8,8 +8,8 @@ const MAX_READABLE: usize = 64;
 /// Bytes of the hash.
 const HASH_BYTES: usize = 16;
 
-/// A name such as `orders-eu.1` stands for itself. Any other gets a hash after a `+`, which the simple ones do not contain. There
-/// are no capital letters in the result, because some file systems ignore case.
+/// Converts the name of a cluster into the stem of a file name. A simple name such as `orders-eu.1` stays as it is. Any other name gets a
+/// `+` and a hash, and simple names contain no `+`. The result has no capital letters, because some file systems ignore case.
 pub(super) fn to_file_stem(cluster: &str) -> String {
     let is_simple = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_' | '.');
     if cluster.chars().all(is_simple) && cluster.starts_with(|c: char| c.is_ascii_alphanumeric()) {
@@ -34,7 +34,7 @@ mod tests {
 
     use super::*;
 
-    /// Another stem would lose the files of earlier versions.
+    /// A change of the stems would lose the files of earlier versions.
     #[test]
     fn stems_never_change() {
         assert_eq!(to_file_stem("orders-eu.1"), "orders-eu.1");

@@ -77,7 +77,7 @@ impl Facts {
     }
 
     fn differ_from(&self, saved: &Self) -> bool {
-        // The log is copied when it changes, because `saved` shares it.
+        // The event log is copied when it changes, because `saved` shares it. So a comparison of the pointers is enough.
         !Arc::ptr_eq(&self.events, &saved.events)
             || self.due_alerts != saved.due_alerts
             || self.has_failures != saved.has_failures
@@ -99,7 +99,7 @@ impl Facts {
 pub(super) struct SaveSchedule {
     /// The last poll that was saved.
     last: Option<(MonotonicTime, Facts)>,
-    /// When that save began, or was last reported as hanging.
+    /// When the last save began, or was last reported as hanging.
     waiting_since: MonotonicTime,
 }
 

@@ -20,7 +20,7 @@ use rce_polling::system_clock::now;
 
 /// What the thread is to do. The queue stays short, because a poll loop hands over no state while its last one waits.
 pub(super) enum StorageJob {
-    /// Reads which cluster each file is about, for the loads that follow. It gets all configured clusters.
+    /// Reads which cluster each file is about, for the loads that follow. The list has all configured clusters.
     ListFiles(Vec<Arc<Cluster>>),
     /// Reads the state of a cluster, and replies with it if there is one.
     Load(Arc<Cluster>, oneshot::Sender<Box<LoadedState>>),

@@ -49,7 +49,8 @@ impl Anonymiser {
         let mut anonymiser = Self::default();
         for (n, host) in (1..).zip(hosts) {
             let new_host = match host.parse::<IpAddr>() {
-                // Checks about hosts ignore loopback addresses, so the substitute is one as well. IPv6 has only one.
+                // Checks about hosts ignore loopback addresses, so a loopback address is replaced by another one. IPv6 has only one such
+                // address.
                 Ok(IpAddr::V4(ip)) if ip.is_loopback() => format!("127.1.{}.{}", n / 256, n % 256),
                 Ok(IpAddr::V6(ip)) if ip.is_loopback() => host.clone(),
                 Ok(IpAddr::V4(_)) => format!("10.0.{}.{}", n / 256, n % 256),
@@ -177,7 +178,7 @@ impl Anonymiser {
         let mut out = String::with_capacity(text.len());
         for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
             let (id, end) = word.split_at(word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric()).len());
-            // 40 zeros mean "none".
+            // An id of 40 zeros means that there is no id, so it is not replaced.
             if is_id(id) && id.bytes().any(|c| c != b'0') {
                 let n = self.ids.len() + 1;
                 out.push_str(self.ids.entry(id.into()).or_insert_with(|| format!("{n:040x}")));
@@ -190,7 +191,6 @@ impl Anonymiser {
     }
 }
 
-/// Whether a word is an id.
 fn is_id(word: &str) -> bool {
     word.len() == ID_DIGITS && word.bytes().all(|c| c.is_ascii_hexdigit())
 }

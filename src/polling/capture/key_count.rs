@@ -26,7 +26,6 @@ fn parse(text: &str) -> Option<KeyCount> {
     Some(KeyCount { total_keys: keys, slots: SlotSet::all(), keys_by_slot: counts })
 }
 
-/// Writes a key count.
 pub(super) fn write(dir: &Path, count: &KeyCount) -> Result<(), CaptureError> {
     let mut text =
         format!("# DBSIZE {}; then slot:count for each slot with a count != 0\n", count.total_keys);

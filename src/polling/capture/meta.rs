@@ -21,7 +21,7 @@ pub(super) struct Meta {
     /// When the connection was made. Used as the time of the query if no command was sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) connect_at_ms: Option<f64>,
-    /// When the pipeline was sent. If missing, the time of the first command is used.
+    /// When the pipeline was sent. If this is missing, the time of the first command is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) asked_at_ms: Option<f64>,
     /// Time until the last reply. If missing, the time until the end of the last command is used.
@@ -35,13 +35,12 @@ pub(super) struct Meta {
     pub(super) client_error: Option<ClientError>,
 }
 
-/// Times and size of one command.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(super) struct CommandTimes {
-    /// When it was sent, milliseconds since the Unix epoch.
+    /// When the command was sent, in milliseconds since the Unix epoch.
     pub(super) at_ms: f64,
-    /// Time until its reply, microseconds.
+    /// Time until the reply, in microseconds.
     pub(super) us: u64,
     /// Size of the reply, bytes.
     pub(super) bytes: usize,
@@ -51,7 +50,7 @@ pub(super) struct CommandTimes {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default)]
 pub(super) struct ClientError {
-    /// [`QueryError::kind`]
+    /// The value of [`QueryError::kind`].
     #[serde(skip_serializing_if = "String::is_empty")]
     kind: String,
     /// Name of an [`ErrorCause`]. Versions up to 0.3.0 neither write nor read it.
@@ -78,7 +77,7 @@ impl ClientError {
         ErrorCause::deserialize(self.cause.as_ref()?).ok()
     }
 
-    /// Converts it to the exporter's own error.
+    /// Converts the recorded error to the exporter's own error.
     pub(super) fn to_query_error(&self, duration: Duration) -> QueryError {
         let text = self.text.clone();
         let timeout = QueryError::Timeout {
@@ -109,7 +108,7 @@ impl ClientError {
         Self { text: "not shown".to_owned(), host: Some("not shown".to_owned()), ..self }
     }
 
-    /// Converts it from the error of a query, and its cause if that is known.
+    /// Creates the record of a failed query, with its cause if that is known.
     pub(super) fn from_query_error(error: &QueryError, cause: Option<ErrorCause>) -> Self {
         let name = cause.map(|cause| serde_json::json!(cause));
         let mut out = Self { kind: error.kind().to_owned(), cause: name, ..Self::default() };
@@ -139,7 +138,7 @@ impl ClientError {
     }
 }
 
-/// Converts milliseconds since the Unix epoch.
+/// Converts milliseconds since the Unix epoch to a time of the exporter.
 pub(super) fn time_from_millis(ms: f64) -> MonotonicTime {
     MonotonicTime((ms * 1000.0).round() as u64)
 }

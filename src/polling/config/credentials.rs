@@ -68,8 +68,8 @@ pub fn trim_line(text: &str) -> &str {
     text.split_at(visible.len() + blank.find(['\r', '\n']).unwrap_or(blank.len())).0
 }
 
-/// What suggests that a user name or password is not the one that was meant, as the end of a sentence about it. It may be right
-/// all the same, so this is only shown after a server has refused it.
+/// Describes a sign that a user name or password is mistyped, as the end of a sentence about it. The secret may be right all the same, so
+/// the text is shown only after a server has refused it.
 pub fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
     const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
     let text = secret.expose_secret();
@@ -102,14 +102,14 @@ pub fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
 /// A program that prints a password, with its arguments, which can hold secrets.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PasswordProgram {
-    /// Its absolute path, or a name to find in `PATH`.
+    /// The absolute path of the program, or a name to find in `PATH`.
     pub program: String,
-    /// Its arguments. No shell interprets them.
+    /// The arguments of the program. No shell interprets them.
     pub arguments: Vec<String>,
 }
 
 impl PasswordProgram {
-    /// The program for messages: its path. Another name may be a password in the wrong place.
+    /// The text that names the program in messages. Only a path is shown, because any other text may be a password in the wrong place.
     pub fn shown_path(&self) -> &str {
         let is_path = self.program.starts_with('/') && !self.program.contains(char::is_whitespace);
         if is_path { &self.program } else { "…" }
@@ -148,9 +148,9 @@ impl PartialEq for Secret {
 pub struct Credentials {
     /// ACL user; if absent, the server's `default` user.
     pub username: Option<Secret>,
-    /// Its password.
+    /// The password of the user.
     pub password: Option<Secret>,
-    /// Prints its password, if that is not given.
+    /// A program that prints the password, in place of `password`.
     pub password_command: Option<PasswordProgram>,
 }
 

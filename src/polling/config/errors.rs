@@ -28,7 +28,7 @@ impl ConfigErrors {
 }
 
 impl From<config::ConfigError> for ConfigErrors {
-    /// Drops the text of the error, which may contain secret values.
+    /// Drops the text of the `config` crate's error, which may contain secret values.
     fn from(_: config::ConfigError) -> Self {
         Self::new(&Origin::Nowhere, "the file, the environment and the flags cannot be merged")
     }
@@ -37,9 +37,9 @@ impl From<config::ConfigError> for ConfigErrors {
 /// Where a value was given.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Origin {
-    /// Nowhere: it is missing.
+    /// The value is missing.
     Nowhere,
-    /// The file as such.
+    /// The file as a whole, without a line.
     File(PathBuf),
     /// Line and column of the file, both from 1.
     Line(PathBuf, usize, usize),
@@ -99,7 +99,7 @@ pub(super) struct KeyError {
 const FREE_KEYS: [&str; 3] = ["address_map.", "checks.", "basic_auth_users."];
 
 impl KeyError {
-    /// `unknown` is the length of an unknown key at the end of the path.
+    /// Creates the error about the key at `path`. `unknown` is the length of an unknown key at the end of the path.
     fn new(path: String, unknown: usize, message: impl Into<String>) -> Self {
         let free = FREE_KEYS.iter().filter_map(|map| Some(path.find(map)? + map.len())).min();
         let free = free.and_then(|start| path.get(start..)).unwrap_or_default();
@@ -109,7 +109,6 @@ impl KeyError {
     }
 }
 
-/// Collects errors by key.
 #[derive(Default)]
 pub(super) struct Report {
     pub(super) errors: Vec<KeyError>,
@@ -117,7 +116,7 @@ pub(super) struct Report {
     pub(super) warnings: Vec<KeyError>,
     /// Keys whose values could not be read: from there on they count as absent.
     unreadable: BTreeSet<String>,
-    /// The sections of these keys.
+    /// The sections that contain an unreadable key.
     incomplete: BTreeSet<String>,
 }
 
@@ -154,7 +153,6 @@ impl Report {
         self.unreadable.insert(path);
     }
 
-    /// Adds a warning about a value.
     pub(super) fn warn(&mut self, path: String, message: impl Into<String>) {
         self.warnings.push(KeyError::new(path, 0, message));
     }
@@ -165,7 +163,6 @@ impl Report {
     }
 }
 
-/// Collects errors about the keys of one section.
 pub(super) struct Section<'a> {
     path: String,
     report: &'a mut Report,
@@ -177,13 +174,12 @@ impl Section<'_> {
         self.report.errors.push(KeyError::new(join(&self.path, key), 0, message));
     }
 
-    /// Adds a warning about a value.
     pub(super) fn warn(&mut self, key: &str, message: impl Into<String>) {
         self.report.warn(join(&self.path, key), message);
     }
 
-    /// Adds an error about a value that is missing or contradicts another one; not if a key next to it could not be
-    /// read, which may be the cause.
+    /// Adds an error about a value that is missing or contradicts another value. It adds none if a key of the same section could not be
+    /// read, because that may be the cause.
     pub(super) fn inconsistent(&mut self, key: &str, message: impl Into<String>) {
         let path = join(&self.path, key);
         let section = parent(&path).unwrap_or_default();
@@ -196,13 +192,13 @@ impl Section<'_> {
     }
 }
 
-/// `a.b` and `c` → `a.b.c`
+/// Appends a key to a path: `a.b` and `c` give `a.b.c`.
 pub(super) fn join(path: &str, key: &str) -> String {
     let dot = if path.is_empty() || key.is_empty() { "" } else { "." };
     format!("{path}{dot}{key}")
 }
 
-/// `a.b[0].c` → `a.b[0]` → `a.b` → `a` → the whole file
+/// Returns the enclosing path: `a.b[0].c` → `a.b[0]` → `a.b` → `a` → the whole file.
 pub(super) fn parent(path: &str) -> Option<&str> {
     if path.is_empty() { None } else { path.get(..path.rfind(['.', '[']).unwrap_or(0)) }
 }

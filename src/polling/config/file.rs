@@ -23,7 +23,6 @@ pub(super) struct ConfigFile {
 }
 
 impl ConfigFile {
-    /// Reads a file.
     pub(super) fn open(path: &Path) -> Result<Self, ConfigErrors> {
         let path = path.to_owned();
         match read_file(&path, MAX_BYTES).map(convert_to_utf8) {
@@ -48,7 +47,7 @@ impl ConfigFile {
             return Err(ConfigErrors::new(&self.line(offset), NO_UTF8));
         }
         root.map_err(|errors| {
-            // The parser fails at such characters with advice that does not help, often in another line.
+            // The parser fails at stray characters with advice that does not help, often in another line. So they are reported here.
             let stray = find_stray_characters(&self.text).into_iter().take(MAX_SHOWN);
             let causes = Vec::from_iter(
                 stray.flat_map(|(offset, message)| ConfigErrors::new(&self.line(offset), message).0),
@@ -117,7 +116,7 @@ impl ConfigFile {
         let (span, message) = match toml::Deserializer::parse(&self.text).map(Value::deserialize) {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => (error.span(), "number is too large: quote it to have it as text".to_owned()),
-            // The texts of the parser's errors are fixed.
+            // The messages of the TOML parser are fixed texts, so they cannot repeat a secret.
             Err(error) => (error.span(), error.message().to_owned()),
         };
         let origin = span.map_or_else(|| Origin::File(self.path.clone()), |span| self.line(span.start));

@@ -24,7 +24,7 @@ pub(super) fn find_unquoted_brace(text: &str) -> Option<usize> {
     None
 }
 
-/// `text` begins after the colon of the setting.
+/// Finds the first unquoted brace in the value of a setting. `text` begins after the colon of the setting.
 fn find_brace_in_value(text: &str) -> Option<usize> {
     let mut offset = 0;
     for line in text.split_inclusive('\n') {
@@ -47,7 +47,7 @@ fn find_brace_in_value(text: &str) -> Option<usize> {
     None
 }
 
-/// Between brackets, YAML allows no brace anywhere in a name without quotes.
+/// Finds the first unquoted brace in a list between brackets. There, YAML allows no brace anywhere in a name without quotes.
 fn find_brace_in_brackets(text: &str) -> Option<usize> {
     // The character that ends the present quotation or comment.
     let mut end = None;

@@ -30,8 +30,8 @@ pub(super) fn merge_defaults(root: &mut Map<String, Value>, empty_tls: EmptyTls)
     Ok(())
 }
 
-/// Merges a cluster over the defaults, key by key. A key without value takes back the default. A user name or password
-/// of its own, as key, file or in a seed, replaces that of the defaults in whichever form.
+/// Merges a cluster over the defaults, key by key. A key without a value cancels the default. If the cluster has its own user name or
+/// password, as a key, as a file or in a seed, that replaces every form of it in the defaults.
 fn add_defaults(cluster: &mut Value, defaults: &Value, empty_tls: EmptyTls) -> Result<(), ConfigError> {
     let (ValueKind::Table(own), ValueKind::Table(defaults)) = (&mut cluster.kind, &defaults.kind) else {
         return Ok(());

@@ -8,7 +8,7 @@ use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::service::FactSettings;
 use rce_diagnosis::checks::CheckSettings;
 
-/// Names the right section in the errors about such keys.
+/// Names the right section in each error about an unknown key that another section has.
 pub(super) fn explain_misplaced_keys(report: &mut Report) {
     let sections = [
         ("at the top level", list_keys::<RawConfig>()),

@@ -10,7 +10,8 @@ use super::file::ConfigFile;
 use super::sources::PREFIX;
 use super::stray_characters::find_stray_characters;
 
-/// Returns the errors of a report, if there are any, else its warnings; with the places of their keys in the `file` or `outside_file`.
+/// Returns the errors of a report, or its warnings if it has no errors. Each message gets the place of its key, in the `file` or
+/// `outside_file`.
 pub(super) fn locate_errors(
     report: Report,
     file: Option<&ConfigFile>,
@@ -66,8 +67,8 @@ struct Origins<'a> {
 }
 
 impl Origins<'_> {
-    /// Returns the origin of an error's key, or of the nearest one around it; the part of its path that is printed; and its
-    /// message. A value that a cluster has from `defaults` is found there.
+    /// Returns the place of an error, the printed part of its path, and its message. The place is that of the key, or else of the nearest
+    /// enclosing section. For a value that a cluster inherits, it is the place in `defaults`.
     fn locate(&self, KeyError { path, hidden, message, .. }: KeyError) -> (Place, String, String) {
         let in_cluster = path.strip_prefix("clusters[").and_then(|path| path.split_once("]."));
         let path = match in_cluster.map(|(_, key)| format!("defaults.{key}")) {

@@ -7,7 +7,7 @@ use rce_cluster::model::text_encoding::{convert_to_utf8, trim_pasted};
 
 const DASHES: &str = "-----";
 
-/// What shows that a file holds something else, and what that is.
+/// Marks by which a file with other content is recognised, each with the description of that content.
 const OTHER_CONTENTS: [(&str, &str); 10] = [
     ("BEGIN PKCS7", "a PKCS #7 bundle: convert it with `openssl pkcs7 -print_certs`"),
     ("BEGIN TRUSTED CERT", "a certificate with trust settings: convert it with `openssl x509`"),

@@ -15,7 +15,7 @@ const FACTORS: [&str; 5] = [
     "load_imbalance_ratio",
 ];
 
-/// From this value on, such a ratio is probably a percentage.
+/// From this value on, a ratio in `FACTORS` is probably meant as a percentage.
 const UNLIKELY_FACTOR: f64 = 10.0;
 
 /// A share that can also be a factor: a replica may be allowed to lag by several backlogs.

@@ -25,9 +25,9 @@ use rce_diagnosis::checks::CheckSettings;
 #[serde(deny_unknown_fields, default)]
 pub(super) struct RawConfig {
     pub(super) poll: Keys<RawPoll>,
-    /// Becomes a [`RawCluster`], without name and seeds.
+    /// The values that are merged into each [`RawCluster`]. They include no name and no seeds.
     pub(super) defaults: Value,
-    /// Become [`RawCluster`]s, read one by one, because every error repeats the reading.
+    /// Each value becomes a [`RawCluster`]. The clusters are read one by one, because every error repeats the reading.
     pub(super) clusters: Vec<Value>,
     pub(super) shard: Keys<RawShard>,
     pub(super) storage: Keys<RawStorage>,
@@ -35,7 +35,7 @@ pub(super) struct RawConfig {
     pub(super) log: Keys<Log>,
 }
 
-/// Durations that are absent follow the interval.
+/// The section `poll`. A duration that is absent gets a default that depends on the interval.
 #[derive(Default, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct RawPoll {

@@ -31,9 +31,9 @@ const LISTS: [&str; 11] = [
 
 /// Where relative paths begin.
 pub(super) struct Directories<'a> {
-    /// For paths in the configuration file: those of flags and variables begin where the exporter runs.
+    /// Where relative paths in the configuration file begin. Paths in flags and variables begin in the working directory.
     pub(super) file: &'a Path,
-    /// For files with secrets, wherever they are named, if systemd holds them.
+    /// systemd's directory of credentials, if there is one. Relative names of files with secrets begin there, whichever source names them.
     pub(super) credentials: Option<PathBuf>,
     /// For `storage.path` in the configuration file, if systemd provides it: the service can write nowhere else.
     pub(super) state: Option<PathBuf>,
@@ -116,7 +116,7 @@ impl Directories<'_> {
     }
 }
 
-/// A section of keys. The types in it would also accept a list of their values in order.
+/// Accepts a section only as a map of keys. The derived deserialiser of `T` would also accept a list of the values in their order.
 #[derive(Default)]
 pub(super) struct Keys<T>(pub(super) T);
 

@@ -219,7 +219,7 @@ impl GivenSettings {
             return WITHHELD_USER.to_owned();
         }
 
-        // The keys of the password file have this form.
+        // The keys of redis_exporter's password file have a user name without a password, so such a seed gets a warning.
         let is_warned = is_doubtful && seed.password.is_none();
         format!("{}    username: {}\n", if is_warned { DOUBTFUL_USER } else { "" }, quote(user))
     }

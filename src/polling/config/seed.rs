@@ -16,10 +16,8 @@ const DEFAULT_PORT: u16 = 6379;
 /// Schemes of URLs, and whether they mean TLS.
 const SCHEMES: [(&str, bool); 4] = [("redis", false), ("rediss", true), ("valkey", false), ("valkeys", true)];
 
-/// One seed.
 #[derive(Clone)]
 pub(super) struct Seed {
-    /// The address to connect to.
     pub(super) target: Target,
     /// Whether the scheme means TLS; nothing for `host:port` and unix sockets.
     pub(super) tls: Option<bool>,
@@ -100,7 +98,7 @@ impl FromStr for Seed {
             return Err(format!("unknown scheme, {}", suggest(scheme, known)));
         };
 
-        // Not by the crate `url`: it takes a / in a password for the end of the host.
+        // The crate `url` is not used, because it takes a / in a password for the end of the host.
         let (login, host) = rest.rsplit_once('@').unwrap_or(("", rest));
         let (username, password) = login.split_once(':').unwrap_or((login, ""));
         let host = host.strip_suffix("/0").or_else(|| host.strip_suffix('/')).unwrap_or(host);
@@ -118,7 +116,7 @@ impl FromStr for Seed {
     }
 }
 
-/// An address whose port may be absent.
+/// Parses a TCP address whose port may be absent.
 fn tcp(text: &str) -> Result<Target, String> {
     let with_port = match text.parse::<Address>() {
         Err(AddressError::NoPort) => format!("{text}:{DEFAULT_PORT}").parse(),

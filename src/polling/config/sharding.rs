@@ -35,7 +35,7 @@ impl ExporterShard {
         (index < count && count <= Self::MAX_COUNT).then_some(Self { index, count })
     }
 
-    /// Itself, unless it is the only exporter.
+    /// Returns this shard; `None` if there is only one exporter.
     pub fn if_shared(self) -> Option<Self> {
         (self.count > 1).then_some(self)
     }

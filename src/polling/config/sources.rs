@@ -13,7 +13,7 @@ use super::merge_defaults::{ROOT, merge_defaults};
 use super::paths::describe_path;
 use super::tls_key::{EmptyTls, read_switch};
 
-/// All environment variables of the exporter begin so. What follows is the key, with `__` in place of each dot.
+/// The beginning of all environment variables of the exporter. The key follows, with `__` in place of each dot.
 pub const PREFIX: &str = "REDIS_CLUSTER_EXPORTER_";
 
 /// The path of the one cluster that environment variables and flags can describe under `cluster`. It is the first and only
@@ -120,7 +120,7 @@ impl Sources {
         let mut layers = config::Config::builder().add_source(written.clone());
         let given = self.given_keys();
         if let Some(first) = given.keys().find_map(|key| key.strip_prefix(CLUSTER)) {
-            // Replaces the clusters of the file.
+            // The one cluster from flags and variables replaces the clusters of the file.
             let cluster = Map::from_iter([("name".to_owned(), "default")]);
             let only = config::Config::builder().set_default(format!("{ROOT}.clusters"), vec![cluster])?;
             layers = layers.add_source(only.build()?);
@@ -142,8 +142,8 @@ impl Sources {
             layers = layers.set_override(format!("{ROOT}.{}", key_of(name)), Map::<String, Value>::new())?;
         }
 
-        // What stands in place of a section stays, so that it is reported: a flag or variable for a key below it would replace
-        // it silently.
+        // A wrong value in place of a section, such as `poll: 5s`, is kept so that it is reported. Otherwise a flag or variable for a key
+        // of that section would replace it silently.
         for key in given.keys().filter(|key| !key.starts_with("clusters")) {
             for section in std::iter::successors(parent(key), |section| parent(section)) {
                 let path = format!("{ROOT}.{section}");
@@ -162,7 +162,7 @@ impl Sources {
 
         let mut merged = layers.build()?.cache.into_table()?;
         let mut root = merged.remove(ROOT).unwrap_or_else(|| Map::<String, Value>::new().into());
-        // A name that is no path of keys stays outside.
+        // A variable whose name is no valid path of keys ends up next to `ROOT`, and not below it.
         for key in merged.into_keys() {
             let key = key.strip_prefix(ROOT).and_then(|key| key.strip_prefix('.')).unwrap_or(&key);
             report.unknown_key("", key, "unknown key: wanted names of keys with __ between them");

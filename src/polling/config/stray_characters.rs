@@ -3,7 +3,7 @@
 
 use rce_cluster::model::text_encoding::is_invisible;
 
-/// The offset of the first such character in each line, with what to do about it.
+/// Finds the first stray character in each line. Returns its offset, and what to do about it.
 pub(super) fn find_stray_characters(text: &str) -> Vec<(usize, &'static str)> {
     let mut found = Vec::new();
     let mut start = 0;

@@ -17,10 +17,10 @@ pub(super) const AMBIGUOUS: &str = "no value, which meant off in 0.2.0 and on in
 /// What `tls` is set to.
 #[derive(Default)]
 pub(super) enum TlsKey {
-    /// It is left out: the seeds decide.
+    /// The key is left out, so the seeds decide on TLS.
     #[default]
     Absent,
-    /// It has no value.
+    /// The key has no value.
     Empty,
     /// `false`
     Off,

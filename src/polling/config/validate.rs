@@ -38,7 +38,7 @@ pub(super) fn validate(raw: RawConfig, sources: &Sources, report: &mut Report) -
 fn poll(raw: &RawPoll, report: &mut Report) -> Poll {
     let default = Poll::default();
     let interval = raw.interval.unwrap_or(default.interval);
-    // Defaults follow the interval: at most 80 % of it, so that a node that does not reply makes no poll late.
+    // The default timeout is at most 80 % of the interval, so that a node that does not reply makes no poll late.
     let timeout = raw.timeout.unwrap_or(default.timeout.min(interval / 5 * 4));
     let poll = Poll {
         interval,
@@ -113,7 +113,7 @@ fn shard(raw: &RawShard, report: &mut Report) -> ExporterShard {
         return ExporterShard::default();
     }
 
-    // With a guessed index, two exporters would watch the same clusters.
+    // Only a single exporter gets a default index. With a guessed index, two exporters would watch the same clusters.
     let index = raw.index.or((count == 1).then_some(0));
     let shard = index.and_then(|index| ExporterShard::new(index, count));
     if shard.is_none() {
@@ -135,7 +135,7 @@ fn web(mut web: Web, report: &mut Report) -> Web {
         section.invalid("header_timeout", "wanted more than 0s");
     }
 
-    // As in the exporter-toolkit, `--web.config.file=` is none.
+    // As in the exporter-toolkit, an empty `--web.config.file=` means that there is no file.
     web.config_file = web.config_file.filter(|path| !path.as_os_str().is_empty());
     web
 }

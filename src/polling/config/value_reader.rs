@@ -18,7 +18,6 @@ pub(super) enum Mismatch {
     Invalid(String),
 }
 
-/// A mismatch and its place.
 #[derive(Debug, thiserror::Error)]
 #[error("{mismatch}")]
 pub(super) struct ReadError {
@@ -123,7 +122,6 @@ impl<'de, 'a, I: Iterator<Item = (usize, &'a Value)>> SeqAccess<'de> for Items<I
     }
 }
 
-/// The entries of a map.
 struct Entries<'a, I> {
     rest: I,
     /// The entry whose key was read last.

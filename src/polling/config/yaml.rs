@@ -54,7 +54,7 @@ pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
         YamlError { line, column, message: describe(&error) }
     })?;
 
-    // Text alone is no configuration: the caller says so.
+    // A file of plain text is no configuration. The caller reports that, so no lost secret is looked for.
     let lost = if matches!(value.kind, ValueKind::String(_)) { None } else { find_lost_text(text) };
     lost.map_or(Ok(value), Err)
 }

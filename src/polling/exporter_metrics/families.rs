@@ -18,7 +18,7 @@ use rce_output::metrics::{FamilyName, SampleValue, SeriesSet, encode_sample};
 #[derive(Debug)]
 pub(super) struct Families {
     all: Vec<Family>,
-    /// Which of them are encoded.
+    /// The set of series that is encoded.
     set: SeriesSet,
 }
 

@@ -34,12 +34,12 @@ type ListResult = Result<BlockedClients, ListFailure>;
 #[derive(Default)]
 pub(super) struct BlockedClientReader {
     tasks: JoinSet<(NodeId, ListResult)>,
-    /// The nodes of these tasks.
+    /// The nodes for which a task is running.
     nodes: BTreeSet<NodeId>,
 }
 
 impl BlockedClientReader {
-    /// Adds what was read since the last call.
+    /// Adds to the history the lists that were read since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
         while let Some(Ok((id, list))) = self.tasks.try_join_next() {
             self.nodes.remove(&id);

@@ -84,7 +84,7 @@ fn log_event(cluster: &str, event: &NodeChange) {
             let role = now.as_str();
             tracing::info!(event = log_message::ROLE_CHANGED, cluster, node, role, "node changed its role");
         }
-        // `SlotMoveLog` sums them up.
+        // `SlotMoveLog` logs moved slots as sums.
         TopologyChange::SlotsMoved { .. } => {}
         TopologyChange::ClusterReplaced { before } => {
             tracing::warn!(

@@ -42,7 +42,7 @@ pub(super) struct Prober {
 
 struct ProbedNode {
     newest: ConnectionProbe,
-    /// When its next regular probe is due.
+    /// When the next regular probe of the node is due.
     due_at: Instant,
     /// The result of [`hash_signs`] in the last poll.
     signs: Option<u64>,
@@ -56,7 +56,7 @@ impl Prober {
         Self { settings, connector, runner: ProbeRunner::new(limit), nodes: BTreeMap::new() }
     }
 
-    /// Removes all other nodes.
+    /// Removes the nodes that are not in `targets`.
     pub(super) fn retain(&mut self, targets: &BTreeSet<Target>) {
         self.nodes.retain(|target, _| targets.contains(target));
         self.connector.totals.retain(targets);
@@ -145,7 +145,7 @@ impl ProbedNode {
         };
         self.newest = match result {
             Ok(duration) => ConnectionProbe::Succeeded(Some(duration)),
-            // The node was not tried.
+            // The exporter has run out of file descriptors, so the probe shows nothing about the node.
             Err(ClassifiedError { cause: ErrorCause::OutOfFiles, .. }) => return,
             Err(ClassifiedError { cause, .. }) if find_hidden_lack_of_files(cause).is_some() => return,
             Err(ClassifiedError { error, cause }) => {

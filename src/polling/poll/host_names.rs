@@ -44,14 +44,14 @@ pub(super) struct HostNameReader {
     resolver: Arc<Resolver>,
     cluster: Arc<Cluster>,
     next: BTreeMap<NodeId, NextLookup>,
-    /// At most one, for all nodes that were due.
+    /// The running lookup. There is at most one task, for all nodes that were due.
     task: JoinSet<Found>,
     /// How long a poll waits for names; `None` if a later poll gets them.
     wait_limit: Option<Duration>,
 }
 
 impl Poller {
-    /// For callers that need the names of the nodes in the first poll.
+    /// Makes polls wait for the names of the nodes, for callers that need the names in the first poll.
     #[doc(hidden)]
     pub fn with_host_names(mut self) -> Self {
         self.host_name_reader.wait_limit = Some(self.poll_settings.timeout);
@@ -64,7 +64,7 @@ impl HostNameReader {
         Self { resolver, cluster, next: BTreeMap::new(), task: JoinSet::new(), wait_limit: None }
     }
 
-    /// Adds what was found since the last call.
+    /// Adds to the history the names that were found since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
         if let Some(Ok(found)) = self.task.try_join_next() {
             add_names(found, history);
@@ -92,7 +92,7 @@ impl HostNameReader {
         let members = view.members.iter().filter(|member| view.hostname_of(member).is_none());
         let outside = view.list_empty_servers().map(|server| (server.id, server.target.ip()));
         for (id, ip) in members.map(|member| (member.id, member.ip())).chain(outside) {
-            // These addresses are those of this machine, or of forwarded ports.
+            // A loopback address leads to this machine or to a forwarded port, so its name is not that of the node.
             let Some(ip) = ip.filter(|ip| *ip != Ipv4Addr::LOCALHOST && *ip != Ipv6Addr::LOCALHOST) else {
                 continue;
             };

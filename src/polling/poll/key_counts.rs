@@ -108,8 +108,9 @@ impl KeyCounter {
         }
     }
 
-    /// Counts the primaries that are due, one after the other, until the future is dropped. Losses are only found in slots that were
-    /// counted before, and with one count per poll the last of 500 primaries would wait for most of an hour.
+    /// Counts the primaries that are due, one after the other, until the future is dropped. It does not stop after one count, because
+    /// losses are only found in slots that were counted before. With one count per poll, the last of 500 primaries would wait for most of
+    /// an hour.
     pub(super) async fn count_due(&mut self, view: &ClusterView, schedule: &mut Schedule) {
         let due_at = now();
         loop {
@@ -315,7 +316,7 @@ async fn count_slots(
 ) {
     let started = Instant::now();
     let mut left = &slots[..];
-    // A single slot first: if the user lacks the right, the server logs every refused command.
+    // The first pipeline has a single slot, because the server logs every refused command if the user lacks the permission.
     let mut size = 1;
     let mut fastest = Duration::MAX;
 

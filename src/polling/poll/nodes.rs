@@ -114,7 +114,7 @@ impl Nodes {
         }
     }
 
-    /// Closes the connections to all other nodes.
+    /// Closes the connections to the nodes that are not in `targets`.
     pub(super) fn retain(&mut self, targets: &BTreeSet<Target>) {
         self.clients.retain(|target, _| targets.contains(target));
     }
@@ -203,8 +203,8 @@ impl Nodes {
             }
             let is_limited = client.is_connected() && targets.len() > self.settings.concurrency;
             let options = schedule.options(target);
-            // Boxed when it starts, so that a query takes memory only while it runs. An idle socket keeps the waker of its last
-            // query, and so the memory of a future that is not boxed.
+            // The query is boxed when it starts, so that it takes memory only while it runs. An idle socket keeps the waker of its last
+            // query, and would thereby keep the memory of an unboxed future.
             let query = async move { Box::pin(client.query_with_cause(options)).await };
             if is_limited { connected.push(query) } else { unlimited.push(query) }
         }
@@ -324,7 +324,7 @@ impl Nodes {
         }
 
         let limit = ConcurrencyLimit::new(LARGE_REPLIES_AT_ONCE, self.settings.timeout);
-        // Parsed as they arrive: a thousand unparsed tables would take a hundred megabytes.
+        // Each table is parsed when it arrives, because a thousand unparsed tables would take a hundred megabytes.
         let mut arrived = pin!(limit.run_all(queries));
         let mut changes = TableChanges::default();
         while let Some(queried) = arrived.next().await {

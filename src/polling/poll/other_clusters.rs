@@ -25,7 +25,7 @@ pub struct OtherClusters(Arc<Mutex<Index>>);
 struct Index {
     ids: BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>,
     clusters: BTreeMap<NodeId, Vec<Arc<str>>>,
-    /// Counts the changes.
+    /// Grows with each change of the index.
     version: u64,
 }
 

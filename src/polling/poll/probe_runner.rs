@@ -14,7 +14,7 @@ struct ProbeJob {
     result: oneshot::Sender<ProbeResult>,
 }
 
-/// Starts its task with the first probe, and aborts it when it is dropped.
+/// Runs probes on one task. The task starts with the first probe, and is aborted when the runner is dropped.
 pub(super) struct ProbeRunner {
     limit: ConcurrencyLimit,
     jobs: Option<UnboundedSender<ProbeJob>>,

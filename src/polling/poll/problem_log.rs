@@ -24,7 +24,6 @@ enum ProblemMessage {
     IncidentEnded(Arc<Incident>),
 }
 
-/// Remembers what the log has reported about one cluster.
 #[derive(Default)]
 pub(super) struct ProblemLog {
     due_alerts: Vec<Alert>,
@@ -33,7 +32,6 @@ pub(super) struct ProblemLog {
 }
 
 impl ProblemLog {
-    /// Logs what is new in a poll.
     pub(super) fn log_changes(&mut self, result: &PollResult) {
         let cluster = &*result.cluster;
         let now = result.view.polled_at;

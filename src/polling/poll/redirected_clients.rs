@@ -33,7 +33,7 @@ pub(super) struct ClientListReader {
 }
 
 impl ClientListReader {
-    /// Adds what was read since the last call.
+    /// Adds to the history the clients that were read since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
         while let Some(Ok((old_primary, clients))) = self.tasks.try_join_next() {
             history.add_redirected_clients(old_primary, clients);

@@ -23,7 +23,6 @@ use rce_cluster::model::errors::QueryError;
 
 /// A configured seed and its addresses.
 struct ResolvedSeed {
-    /// The seed as configured.
     seed: Target,
     /// What to connect to: every address of a host name, or the name itself if certificates are checked against it. Empty
     /// until the name was resolved for the first time.
@@ -42,13 +41,11 @@ impl ResolvedSeed {
 /// Index of a seed, and the addresses of its host name.
 type ResolveResult = (usize, Result<Vec<SocketAddr>, QueryError>);
 
-/// All seeds of a cluster.
 pub(super) struct Seeds {
     seeds: Vec<ResolvedSeed>,
     /// Whether to connect by host name, because the certificate is checked against it.
     connects_by_name: bool,
     resolver: Arc<Resolver>,
-    /// Tasks that resolve names.
     tasks: JoinSet<ResolveResult>,
     /// Indices of the seeds that are being resolved.
     resolving: BTreeSet<usize>,

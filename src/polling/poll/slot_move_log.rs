@@ -13,7 +13,6 @@ const QUIET_SECONDS: f64 = 30.0;
 /// The most seconds for which the sum is held back while the changes go on.
 const MAX_SECONDS: f64 = 1800.0;
 
-/// The slots that a node has gained and lost.
 #[derive(Debug, PartialEq, Eq)]
 struct MovedSlotsLine {
     node: Arc<str>,

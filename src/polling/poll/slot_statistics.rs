@@ -31,7 +31,6 @@ pub(super) type StatisticsByNode = BTreeMap<Target, Vec<SlotStat>>;
 /// The hot slots of each busy node, by its address.
 pub(crate) type HotSlots = BTreeMap<Target, Vec<HotSlot>>;
 
-/// Reads the statistics of busy nodes.
 pub(super) struct HotSlotReader {
     tasks: JoinSet<(Target, Vec<HotSlot>)>,
     interval: Duration,
@@ -44,7 +43,7 @@ impl HotSlotReader {
         Self { tasks: JoinSet::new(), interval, connector }
     }
 
-    /// Adds what was read since the last call.
+    /// Adds to `hot_slots` the results that have arrived since the last call.
     pub(super) fn collect_results(&mut self, hot_slots: &mut HotSlots) {
         while let Some(result) = self.tasks.try_join_next() {
             hot_slots.extend(result);

@@ -43,7 +43,7 @@ pub(super) struct SlowLogReader {
 }
 
 impl SlowLogReader {
-    /// Adds what was read since the last call.
+    /// Adds to the history the slow logs that were read since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
         while let Some(Ok((id, log))) = self.tasks.try_join_next() {
             self.add_result(id, log, history);

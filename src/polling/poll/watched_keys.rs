@@ -31,7 +31,6 @@ pub(super) enum KeyWait {
     Complete,
 }
 
-/// Reads the watched keys of one cluster.
 pub(super) struct KeyReader {
     plan: ReadPlan,
     settings: Poll,
@@ -135,7 +134,8 @@ impl KeyReader {
             let mut client = known
                 .unwrap_or_else(|| NodeClient::new(snapshot.target.clone(), Arc::clone(&self.connector)));
             self.tasks.spawn(async move {
-                // Boxed, because an idle socket keeps the waker of its last query, and so the memory of a future that is not.
+                // The future is boxed. An idle socket keeps the waker of its last query, and would thereby keep the memory of an unboxed
+                // future.
                 let replies = Box::pin(client.read_keys(&calls)).await;
                 let replies = replies.map(|replies| calls.into_iter().zip(replies).collect());
                 FinishedRequest { node, client, replies }

@@ -11,7 +11,7 @@ use std::thread::Builder;
 
 use tokio::sync::oneshot;
 
-/// Work about more nodes than this runs on the thread; up to here it takes a millisecond or two.
+/// Work about more nodes than this runs on the thread. Work about fewer nodes takes only a millisecond or two.
 pub(super) const MAX_NODES_INLINE: usize = 50;
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -30,7 +30,7 @@ impl Worker {
         Self(THREAD.get_or_init(start_thread).into())
     }
 
-    /// Runs `work` about so many nodes. A panic in it continues in the caller.
+    /// Runs `work`, on the thread if the number of `nodes` is large. A panic in `work` continues in the caller.
     pub async fn run<T: Send + 'static>(&self, nodes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
         if nodes <= MAX_NODES_INLINE {
             return work();

@@ -15,7 +15,6 @@ pub(super) struct Login {
 }
 
 impl Login {
-    /// The command AUTH.
     pub(super) fn to_command(&self) -> redis::Cmd {
         let mut command = redis::cmd("AUTH");
         command
@@ -81,7 +80,7 @@ pub(super) fn check_auth(reply: &Reply) -> Result<(), ClassifiedError> {
     let (code, text) = match reply {
         Reply::Status(text) if text == "OK" => return Ok(()),
         Reply::Error { code, text } => (code, text),
-        // Not shown: it may repeat the password.
+        // The error does not show the reply, which may repeat the password.
         _ => {
             return Err(
                 QueryError::Protocol("the reply to AUTH is neither OK nor an error".to_owned()).into()
@@ -92,7 +91,7 @@ pub(super) fn check_auth(reply: &Reply) -> Result<(), ClassifiedError> {
     let refusal = ClassifiedError::from_error_reply(code, text);
     let login_error = QueryError::Auth(format!("{code} {text}"));
     Err(match refusal.error {
-        // A server without the command repeats its arguments, the password among them.
+        // A server without AUTH repeats the arguments in its error, the password among them. So its text is replaced.
         QueryError::Unsupported(_) => {
             QueryError::Auth("the server does not have the command AUTH".to_owned()).into()
         }

@@ -7,7 +7,6 @@ use rce_cluster::model::errors::ClassifiedError;
 /// The longest pause.
 const LONGEST: Duration = Duration::from_secs(10);
 
-/// The pause after failed attempts to connect.
 #[derive(Debug)]
 pub(super) struct Backoff {
     /// Failed attempts in a row.
@@ -19,15 +18,15 @@ pub(super) struct Backoff {
 }
 
 impl Backoff {
-    /// The pause after an attempt that began at `started` and was one of so many `failures` in a row.
+    /// Creates the pause after a failed attempt that began at `started`. `failures` is the number of failed attempts in a row.
     pub(super) fn new(failures: u32, started: Instant, longest: Duration, error: ClassifiedError) -> Self {
         Self { failures, until: started + pause(failures, longest, rand::random()), error }
     }
 }
 
-/// The pause after so many failures in a row. None after the first: most faults are over by the next poll. From then on it
-/// doubles from one second to ten, but no further than `longest`, and `random` (from 0 to 1) takes away up to half of it, so
-/// that the nodes of a rack that comes back are not all connected to at once.
+/// Returns the pause after a number of `failures` in a row. There is no pause after the first, because most faults are over by the next
+/// poll. From then on the pause doubles from one second to ten, but no further than `longest`. `random`, from 0 to 1, takes away up to half
+/// of the pause, so that the nodes of a rack that comes back are not all connected to at once.
 fn pause(failures: u32, longest: Duration, random: f64) -> Duration {
     if failures < 2 {
         return Duration::ZERO;

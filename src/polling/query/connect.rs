@@ -56,7 +56,7 @@ pub struct Connector {
 }
 
 impl Connector {
-    /// One query may take `timeout`, from connecting to the last reply. `resolver` resolves host names.
+    /// Creates the connector of a cluster. One query may take `timeout`, from connecting to the last reply.
     pub fn new(cluster: Arc<Cluster>, timeout: Duration, resolver: Arc<Resolver>) -> Self {
         let tls = cluster.tls.clone().map(|tls| TlsClient::new(tls, &cluster.seeds));
         let password_command = cluster.credentials.password_command.clone().map(PasswordCommand::new);

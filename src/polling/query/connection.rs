@@ -39,10 +39,10 @@ const UNBOUNDED_REPLIES: [CommandId; 5] = [
 /// the socket and none of our memory.
 pub(super) struct Connection {
     stream: Box<dyn ByteStream>,
-    /// Begins the next request: AUTH and CLIENT SETNAME on a new connection, then nothing.
+    /// The commands that begin the next request: AUTH and CLIENT SETNAME on a new connection, and none afterwards.
     greeting: Request,
     requests: u64,
-    /// It was closed, or later replies may not belong to their commands.
+    /// Whether the connection was closed, or its later replies may not belong to their commands.
     pub(super) is_broken: bool,
     pub(super) ping: PingState,
     pub(super) last_replies: LastReplies,
@@ -60,16 +60,17 @@ pub(super) struct Connection {
 pub(super) enum PingState {
     Ready,
     Sent,
-    /// The server counts each error, so no further PING is sent until one in a request has succeeded.
+    /// The server has replied to PING with an error. It counts each error, so no further PING is sent until the PING of a request has
+    /// succeeded.
     Refused,
 }
 
 /// The commands of a request.
 #[derive(Clone, Copy)]
 pub(super) enum Commands<'a> {
-    /// All that are due.
+    /// All commands that are due.
     Due(QueryOptions<'a>, &'a Cluster),
-    /// Only these.
+    /// Only the listed commands.
     Only(&'a [CommandId]),
     /// CLUSTER COUNTKEYSINSLOT of these slots, with DBSIZE before and after them.
     KeyCount(&'a [u16]),
@@ -130,9 +131,9 @@ impl Connection {
             && !self.needs_certificate_check(Instant::now(), system_clock::wall_time(), certificate_seconds)
     }
 
-    /// Whether a certificate expires within so many seconds and may have been renewed since: a server presents a new one
-    /// only to new connections. With an expired certificate the connection is kept for as long as it lasts: a new one would
-    /// be refused, and the node could no longer be queried.
+    /// Whether a certificate expires within `seconds`, and may have been renewed since the handshake. A server presents a new certificate
+    /// only to new connections. With an expired certificate the connection is kept for as long as it lasts: a new connection would be
+    /// refused, and the node could no longer be queried.
     fn needs_certificate_check(&self, now: Instant, wall: WallTime, seconds: f64) -> bool {
         let ends = [self.certificate_expiry.server, self.certificate_expiry.exporter].into_iter().flatten();
         let remaining = ends.map(|end| end.seconds_since(wall)).reduce(f64::min);
@@ -156,7 +157,7 @@ impl Connection {
         !self.is_broken
     }
 
-    /// Reads as much of the reply to that PING as has arrived.
+    /// Reads as much of the reply to the last PING as has arrived.
     pub(super) fn read_pong(&mut self) -> PingState {
         if self.ping != PingState::Sent {
             return self.ping;
@@ -179,7 +180,6 @@ impl Connection {
         self.ping
     }
 
-    /// Makes the next request.
     pub(super) fn next_request(&mut self, commands: Commands<'_>) -> Request {
         let mut request = std::mem::take(&mut self.greeting);
         request.reserve();

@@ -9,7 +9,6 @@ use rce_cluster::model::error_codes::NOPERM;
 use rce_cluster::model::node_snapshot::CertificateExpiry;
 use rce_cluster::model::reply::Reply;
 
-/// The totals of one node.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct NodeTotals {
     /// Connections that were opened, whatever became of them.
@@ -24,7 +23,6 @@ pub(crate) struct NodeTotals {
     pub(crate) certificate_expiry: CertificateExpiry,
 }
 
-/// The totals of all nodes of a cluster.
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionTotals(Mutex<BTreeMap<Target, NodeTotals>>);
 
@@ -33,12 +31,10 @@ impl ConnectionTotals {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The totals of one node.
     pub(crate) fn get(&self, target: &Target) -> NodeTotals {
         self.lock().get(target).copied().unwrap_or_default()
     }
 
-    /// Changes the totals of one node.
     pub(super) fn update(&self, target: &Target, change: impl FnOnce(&mut NodeTotals)) {
         change(self.lock().entry(target.clone()).or_default());
     }
@@ -53,7 +49,7 @@ impl ConnectionTotals {
         }
     }
 
-    /// Removes all other nodes.
+    /// Removes the totals of the nodes that are not in `targets`.
     pub(crate) fn retain(&self, targets: &BTreeSet<Target>) {
         self.lock().retain(|target, _| targets.contains(target));
     }

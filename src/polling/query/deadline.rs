@@ -31,7 +31,6 @@ impl Deadline {
         Self { at: started + timeout, timeout }
     }
 
-    /// The remaining time.
     pub(super) fn remaining(self) -> Duration {
         self.at.saturating_duration_since(Instant::now())
     }
@@ -45,7 +44,6 @@ impl Deadline {
         timeout_at(self.at.into(), work).await.map_err(|_| self.missed(step))
     }
 
-    /// The timeout error.
     pub(super) fn missed(self, step: QueryStep) -> ClassifiedError {
         let (during, cause) = match step {
             QueryStep::PasswordCommand => ("waiting for password_command", ErrorCause::Other),

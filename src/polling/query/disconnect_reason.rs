@@ -10,8 +10,8 @@ use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::plural::{format_count, format_count_with};
 use rce_cluster::model::reply::Reply;
 
-/// The reason. With `has_password` the request held a password, which must not get into a log by way of a server that
-/// repeats its input.
+/// Explains why a connection was lost. `has_password` is set if the request held a password, which must not get into a log by way of a
+/// server that repeats its input.
 pub(super) fn disconnect_reason(received: &Received, has_password: bool) -> ClassifiedError {
     if let Some(limit) = received.exceeded_limit {
         return QueryError::TooLarge { limit_bytes: limit as u64 }.into();
@@ -62,8 +62,8 @@ fn reason_by_first_bytes(bytes: &[u8], has_password: bool) -> Option<ClassifiedE
     Some(QueryError::Protocol(text).with_cause(cause))
 }
 
-/// A server that has too many clients, or is in protected mode, sends one error and closes. One that requires a password
-/// closes when its errors exceed what it sends to unauthenticated clients (1 KiB).
+/// Classifies the error that a server has sent before it closed the connection. A server does that if it has too many clients, or is in
+/// protected mode. A server that requires a password closes when its errors exceed what it sends to unauthenticated clients (1 KiB).
 fn refusal(line: &[u8]) -> Option<ClassifiedError> {
     let line = String::from_utf8_lossy(line.get(1..)?);
     // Only the first bytes are kept, so a further sentence may be cut off.

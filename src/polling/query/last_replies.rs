@@ -85,8 +85,8 @@ fn is_denial(reply: &Reply) -> bool {
     matches!(reply, Reply::Error { code, .. } if code == "NOPERM")
 }
 
-/// Whether a reply is needed after this poll: that to a slow command, unless its parsed form is kept, and any error. The
-/// others of thousands of nodes would be many megabytes.
+/// Whether a reply is needed after this poll. That holds for any error, and for the reply to a slow command unless its parsed form is kept.
+/// With thousands of nodes, the other replies would take many megabytes.
 fn is_kept(reply: &CommandReply) -> bool {
     let is_slow = reply.command.definition().frequency != Frequency::EveryPoll
         && !CommandId::KEPT_PARSED.contains(&reply.command);

@@ -50,7 +50,7 @@ pub struct NodeClient {
     commands: u64,
     /// Until when the optional commands with long replies are left out.
     long_replies_paused_until: Option<Instant>,
-    /// Whether it only examines late replies, or reads watched keys. Its connections and commands then count as those of a probe.
+    /// Whether this client only examines late replies, or reads watched keys. Its connections and commands then count as those of a probe.
     is_probe: bool,
     refused_users: RefusedUsers,
 }
@@ -72,12 +72,12 @@ impl NodeClient {
         }
     }
 
-    /// The address or socket that it connects to.
+    /// The address or socket to which the client connects.
     pub fn target(&self) -> &Target {
         &self.target
     }
 
-    /// Whether it has an open connection.
+    /// Whether the client has an open connection.
     pub fn is_connected(&self) -> bool {
         self.idle.lock().connection.is_some()
     }
@@ -197,7 +197,7 @@ impl NodeClient {
         }
 
         self.report_probe_commands();
-        // No poll takes the waits of this client.
+        // The waits are dropped here, because no poll collects them from this client.
         self.idle.lock().take_waits(system_clock::now());
         Ok(result.map_err(|failure| failure.reason.error)?.key_replies)
     }
@@ -236,7 +236,7 @@ impl NodeClient {
         let deadline = Deadline::after(Instant::now(), timeout);
         match self.send_over_open_connection(commands, deadline).await {
             Some(result) => result,
-            // Boxed because it is rare: otherwise the futures of all queries would have space for it.
+            // The future is boxed, because connecting is rare. Otherwise the futures of all queries would reserve space for it.
             None => Box::pin(self.connect_and_send(commands, deadline)).await,
         }
     }
@@ -291,7 +291,7 @@ impl NodeClient {
 
         let connection = self.idle.lock().take_for_query(certificate_seconds)?;
         match self.send_over(connection, commands, deadline).await {
-            // Closed since the last poll: the server was restarted, has a `timeout` setting, or somebody sent CLIENT
+            // The connection was closed since the last poll: the server was restarted, has a `timeout` setting, or somebody sent CLIENT
             // KILL. Only a new connection shows whether the node is up now.
             Err(failure) if failure.is_closed_before_reply() => None,
             result => Some(result),

@@ -33,7 +33,6 @@ const PROMPT: Duration = Duration::from_millis(5);
 /// Time for which the other replies are awaited after the first one, in addition to two round trips.
 pub(crate) const GRACE: Duration = Duration::from_millis(200);
 
-/// A request with its reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct RoundTrip {
     pub(crate) sent_at: MonotonicTime,
@@ -53,7 +52,6 @@ impl RequestState {
     }
 }
 
-/// Identifies a further PING.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct PingId {
     /// When the PING was started. It is sent later if a connection has to be opened first.

@@ -45,12 +45,12 @@ struct Run {
 }
 
 impl Run {
-    /// Whether its result is still used; if not, the program runs again.
+    /// Whether the result of this run is still used. If not, the program runs again.
     fn is_current(&self) -> bool {
         let lifetime = match self.output.peek() {
             Some(Err(_)) => PAUSE,
             Some(Ok(_)) if self.is_refused => PAUSE,
-            // Without a result yet, it is running, or has ended and nobody waited for it.
+            // A run without a result is still running, or has ended while nobody waited for it.
             Some(Ok(_)) | None => LIFETIME,
         };
         self.started.elapsed() < lifetime

@@ -22,7 +22,6 @@ use rce_cluster::model::reply::Reply;
 /// The time from the start of the connection to the last reply, or why the node did not take it.
 pub(crate) type ProbeResult = Result<Duration, ClassifiedError>;
 
-/// One probe of one node.
 pub(crate) struct Probe {
     pub(crate) target: Target,
     pub(crate) connector: Arc<Connector>,

@@ -53,7 +53,7 @@ fn build_client_hello() -> Option<Vec<u8>> {
         .with_safe_default_protocol_versions()
         .ok()?;
     let config = builder.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
-    // For an address no name is sent.
+    // The server name is an IP address, so that the handshake sends no name (SNI).
     let name = ServerName::try_from("0.0.0.0").ok()?;
     let mut hello = Vec::new();
     ClientConnection::new(Arc::new(config), name).ok()?.write_tls(&mut hello).ok()?;

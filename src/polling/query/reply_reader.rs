@@ -30,7 +30,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> ByteStream for T {}
 pub(super) struct Received {
     /// Bytes that were read.
     pub(super) size: u64,
-    /// The first of them.
+    /// The first bytes that were read, up to `FIRST_BYTES`.
     pub(super) first_bytes: Vec<u8>,
     /// Why nothing more can be read; `UnexpectedEof` if the server closed the connection.
     pub(super) error: Option<io::Error>,
@@ -39,7 +39,6 @@ pub(super) struct Received {
 }
 
 impl Received {
-    /// Adds bytes that were read.
     pub(super) fn add(&mut self, bytes: &[u8]) {
         self.size += bytes.len() as u64;
         let missing = FIRST_BYTES.saturating_sub(self.first_bytes.len()).min(bytes.len());
@@ -51,7 +50,6 @@ impl Received {
 pub(super) struct ReplyReader<'a> {
     stream: &'a mut dyn ByteStream,
     pub(super) received: Received,
-    /// When the first byte was read.
     pub(super) first_byte_at: Option<Instant>,
     /// Whether the reply to an earlier PING comes first. It is one line.
     pub(super) skips_line: bool,
@@ -96,7 +94,7 @@ impl<'a> ReplyReader<'a> {
         decoder: &mut ReplyDecoder,
         replies: &mut Vec<Reply>,
     ) -> Poll<Option<()>> {
-        // On the stack, one buffer serves all connections, and stays in the processor's cache.
+        // The buffer is on the stack, so that one buffer serves all connections, and stays in the processor's cache.
         let mut space = [MaybeUninit::uninit(); BUFFER];
         let mut buffer = ReadBuf::uninit(&mut space);
         let result = ready!(Pin::new(&mut *self.stream).poll_read(context, &mut buffer));

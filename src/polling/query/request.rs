@@ -20,7 +20,6 @@ const LONGEST_ERROR: usize = 512;
 /// The commands that are sent at once. Holds the password on a new connection, and so has no `Debug`.
 #[derive(Default)]
 pub(super) struct Request {
-    /// The commands as they are sent.
     pub(super) bytes: Vec<u8>,
     /// What each reply is for.
     expected: Vec<ExpectedReply>,
@@ -41,7 +40,6 @@ enum ExpectedReply {
     Marker(String),
 }
 
-/// The replies to one request.
 pub(super) struct Responses {
     pub(super) timing: Timing,
     pub(super) command_replies: Vec<CommandReply>,
@@ -55,14 +53,13 @@ pub(super) struct Responses {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Timing {
     pub(super) sent_at: MonotonicTime,
-    /// From then to the first byte of the first reply.
+    /// Time from sending the request to the first byte of the first reply.
     pub(super) response_time: Option<Duration>,
-    /// From then to the end of the last reply.
+    /// Time from sending the request to the end of the last reply.
     pub(super) duration: Duration,
 }
 
 impl Timing {
-    /// The reply to one of the commands.
     pub(super) fn command_reply(self, command: CommandId, reply: Reply) -> CommandReply {
         CommandReply { command, sent_at: self.sent_at, duration: self.duration, reply: Arc::new(reply) }
     }
@@ -111,7 +108,6 @@ impl Request {
         self.push(&command(&words), ExpectedReply::Command(CommandId::SlotStats));
     }
 
-    /// Adds CLUSTER COUNTKEYSINSLOT for each slot.
     pub(super) fn add_slot_keys(&mut self, slots: &[u16]) {
         let words = CommandId::CountKeysInSlot.definition().args;
         let mut count = redis::Cmd::new();
@@ -121,7 +117,6 @@ impl Request {
         }
     }
 
-    /// Adds commands for watched keys.
     pub(super) fn add_key_calls(&mut self, calls: &[KeyCall]) {
         let mut command = redis::Cmd::new();
         for call in calls {
@@ -133,7 +128,7 @@ impl Request {
         }
     }
 
-    /// Whether it reads watched keys.
+    /// Whether the request reads watched keys.
     pub(super) fn has_key_calls(&self) -> bool {
         self.expected.iter().any(|expected| matches!(expected, ExpectedReply::Key))
     }
@@ -151,13 +146,11 @@ impl Request {
         replies.get(position?)
     }
 
-    /// Ends the request.
     pub(super) fn add_marker(&mut self, number: u64) {
         let marker = format!("{CLIENT_NAME}-{number}");
         self.push(&command(&["PING", &marker]), ExpectedReply::Marker(marker));
     }
 
-    /// Number of commands.
     pub(super) fn len(&self) -> usize {
         self.expected.len()
     }
@@ -213,7 +206,7 @@ pub(super) fn command(words: &[&str]) -> redis::Cmd {
     command
 }
 
-/// Makes one reply of those to single settings: an error only if no setting could be read.
+/// Merges the replies to CONFIG GET of single settings into one reply. The result is an error only if no setting could be read.
 fn merge_settings(replies: Vec<Reply>) -> Reply {
     let mut settings = Vec::new();
     let mut error = None;

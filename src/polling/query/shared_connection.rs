@@ -23,7 +23,8 @@ impl SharedConnection {
 
 #[derive(Default)]
 pub(crate) struct IdleConnection {
-    /// `None` during a query, too. Boxed because it is large, and moves through the futures of each query.
+    /// The idle connection; `None` if there is none, or while a query uses it. It is boxed because it is large, and moves through the
+    /// futures of each query.
     pub(super) connection: Option<Box<Connection>>,
     /// The wait for the oldest PING or query.
     pub(crate) wait: Option<OpenWait>,

@@ -48,7 +48,7 @@ impl From<ClassifiedError> for HandshakeError {
     }
 }
 
-/// What was made of the files.
+/// The TLS configuration that was made from the files.
 #[derive(Clone, Debug)]
 struct LoadedTlsFiles {
     config: Arc<ClientConfig>,
@@ -108,7 +108,7 @@ impl TlsClient {
             let text = format!("unusable file of the exporter: {error}");
             QueryError::Tls(text).with_cause(ErrorCause::UnusableTlsFile)
         })?;
-        // It was read a moment ago. If it is gone by now, only its expiry is unknown.
+        // The certificate file was read a moment ago. If it is gone by now, only its expiry is unknown.
         let own = cert_file.as_deref().and_then(|file| certificates(file).ok());
         let exporter_end = own.and_then(|chain| not_after(chain.first()?));
 

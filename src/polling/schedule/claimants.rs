@@ -9,8 +9,8 @@ use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::slots::SlotSet;
 
-/// Returns the positions of these nodes, with the claimants of the same slots next to each other. Conflicts about the `confirmed`
-/// slots need no further reading.
+/// Returns the positions of the nodes whose tables contradict each other, with the claimants of the same slots next to each other.
+/// Conflicts about the `confirmed` slots need no further reading.
 pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSet) -> Vec<usize> {
     let claims = Vec::from_iter(
         snapshots.iter().enumerate().filter_map(|(index, node)| Some((index, node.own_row()?))),

@@ -13,7 +13,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 /// In clusters of up to this many nodes, every slow poll queries all of them.
 const SMALL_CLUSTER_UP_TO: usize = 8;
 
-/// Rows that the nodes queried in one poll may send together: as many as all nodes of such a cluster send.
+/// Rows that the nodes queried in one poll may send together: as many as all nodes of a cluster of `SMALL_CLUSTER_UP_TO` nodes send.
 const MAX_ROWS_PER_POLL: usize = SMALL_CLUSTER_UP_TO * 2 * (SMALL_CLUSTER_UP_TO - 1);
 
 /// Nodes that a poll queries at least, however many rows they send.

@@ -49,7 +49,7 @@ pub(crate) enum TableDue {
     InTurn,
     /// The cluster has changed.
     Outdated,
-    /// Its own slots or its role may have changed.
+    /// The node's own slots or its role may have changed.
     Urgent,
 }
 
@@ -145,7 +145,7 @@ fn is_known_to_be_down(id: NodeId, last: Option<&ClusterView>) -> bool {
     last.and_then(|last| last.member(id)).is_some_and(|node| !node.is_up() && node.flagged_by > 0)
 }
 
-/// The nodes with the oldest tables: so many that none gets too old if there is a poll in each `interval`.
+/// Finds the nodes with the oldest tables. It returns enough nodes that no table gets too old if there is a poll in each `interval`.
 pub(super) fn find_oldest(snapshots: &[Arc<NodeSnapshot>], interval: Duration) -> Vec<&Target> {
     let mut by_age = Vec::new();
     for snapshot in snapshots {

@@ -12,10 +12,9 @@ pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
 /// The version of the format. A reader refuses any other.
 pub(super) const FILE_VERSION: &str = "1";
 
-/// A value of so many bytes is sent from where it is, and not copied into a buffer.
+/// A value of at least this size in bytes is sent from where it is, and not copied into a buffer.
 const LARGE_VALUE: usize = 64 << 10;
 
-/// One key with its value.
 pub(crate) struct SavedKey {
     pub(crate) name: Vec<u8>,
     /// Milliseconds since the Unix epoch; 0 if the key does not expire.
@@ -25,7 +24,7 @@ pub(crate) struct SavedKey {
 }
 
 impl SavedKey {
-    /// The size of its name and its value.
+    /// The size of the key's name and value, in bytes.
     pub(crate) fn count_bytes(&self) -> u64 {
         (self.name.len() + self.value.len()) as u64
     }

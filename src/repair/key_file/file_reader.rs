@@ -47,7 +47,7 @@ impl Contents {
 /// Reads the keys of a file in batches. The file is only known to be whole when the last batch was read.
 pub(crate) struct KeyReader {
     input: RespReader,
-    /// The file in messages.
+    /// The name of the file in messages.
     name: String,
     pub(crate) contents: Contents,
     database: u32,

@@ -26,7 +26,7 @@ pub(crate) struct KeyWriter {
     output: File,
     /// The file, until it is finished; `None` for standard output.
     unfinished: Option<PathBuf>,
-    /// The file in messages.
+    /// The name of the file in messages.
     pub(crate) name: String,
     /// Commands that are written with the next keys.
     pending: Vec<u8>,
@@ -64,7 +64,6 @@ impl KeyWriter {
         }
     }
 
-    /// Writes to standard output.
     pub(crate) fn for_standard_output() -> Result<Self> {
         Ok(Self::new(open_standard_output()?, None, "standard output".to_owned(), ""))
     }
@@ -143,7 +142,6 @@ impl KeyWriter {
         self.keys > 0 && !self.is_within_keys
     }
 
-    /// Removes the file.
     pub(crate) fn discard(mut self) {
         if let Some(path) = self.unfinished.take() {
             std::fs::remove_file(path).unwrap_or_default();
@@ -159,7 +157,7 @@ impl KeyWriter {
 
         if let Some(path) = self.unfinished.clone() {
             self.sync().await?;
-            // So that the name survives a crash, too. Not all file systems can do that.
+            // The directory is synced, so that the name of the file survives a crash, too. Not all file systems can do that.
             let directory =
                 std::path::absolute(path).and_then(|path| std::fs::File::open(path.with_file_name(".")));
             directory.and_then(|directory| directory.sync_all()).unwrap_or_default();

@@ -18,7 +18,7 @@ pub(super) fn measure_state(path: &Path) -> u64 {
     2 * states.filter_map(|entry| entry.metadata().ok()).map(|file| file.len()).sum::<u64>()
 }
 
-/// Fails if so many further bytes would leave too little space. A file system that reports no size is taken to have enough.
+/// Fails if writing `bytes` further bytes would leave too little space. A file system that reports no size is taken to have enough.
 pub(super) fn check_space(file: impl AsFd, bytes: usize, state: u64) -> io::Result<()> {
     let Some(volume) = rustix::fs::fstatvfs(file).ok().filter(|volume| volume.f_blocks > 0) else {
         return Ok(());

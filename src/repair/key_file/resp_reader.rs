@@ -28,7 +28,7 @@ pub(crate) struct RespReader {
     decoder: ReplyDecoder,
     /// The number of bytes that were taken.
     pub(crate) offset: u64,
-    /// The checksum of these bytes.
+    /// The checksum of the bytes that were taken.
     pub(super) checksum: Crc,
 }
 

@@ -42,7 +42,6 @@ const KEYS_AT_ONCE: usize = 4096;
 /// How often a script is sent. Gossip can change the node table between its reading and the script.
 const ATTEMPTS: usize = 3;
 
-/// The words of a command.
 type Words = Vec<Vec<u8>>;
 
 /// The slots that a node must claim to give out all its keys.
@@ -53,7 +52,7 @@ pub(crate) struct Claims {
     /// The primary of a replica that hides keys. Such a replica lists the keys of a slot only while it follows the owner of that slot.
     own_primary: Option<NodeId>,
     is_replica: bool,
-    /// `EVAL_RO` also runs while writes are paused.
+    /// The command that runs the scripts. `EVAL_RO` is preferred, because it also runs while writes are paused.
     command: &'static str,
 }
 
@@ -66,7 +65,7 @@ impl Claims {
         foreign: &ForeignKeys,
     ) -> Result<Option<Self>> {
         let is_replica = info.text("role") != Some("master");
-        // Both features are new in Redis 7.0.
+        // `EVAL_RO` came with Redis 7.0, like the feature `ExpiryTimes`. So that feature shows whether the server has the command.
         let command = if Feature::ExpiryTimes.is_in(info) == Some(false) { "EVAL" } else { "EVAL_RO" };
         let mut this = Self { slots: SlotSet::new(), hidden_keys: 0, own_primary: None, is_replica, command };
 

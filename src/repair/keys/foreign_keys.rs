@@ -24,7 +24,7 @@ const SEARCHED_AT_ONCE: usize = 128;
 #[derive(Default)]
 pub(crate) struct ForeignKeys {
     pub(crate) keys: u64,
-    /// Their slots; empty if the server hides the keys.
+    /// The slots of the keys; empty if the server hides the keys.
     pub(crate) slots: SlotSet,
 }
 

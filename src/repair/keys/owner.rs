@@ -20,7 +20,8 @@ use rce_polling::system_clock::wall_time;
 const PASSING_ERRORS: [&str; 9] =
     ["ASK", "MOVED", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "READONLY", "NOREPLICAS", "BUSY", "UNBLOCKED"];
 
-/// Only keys of so many bytes show how their memory relates to their size. The writes of clients would distort it for others.
+/// The size in bytes from which a key shows how its memory relates to its size. For a smaller key, the writes of clients would distort the
+/// measurement.
 const MEASURED_SIZE: u64 = 1000;
 
 /// What has become of a key.
@@ -29,15 +30,15 @@ pub(super) enum Outcome {
     Restored,
     /// The cluster has a key of this name.
     Existing,
-    /// Its time to live has ended.
+    /// The key's time to live has ended.
     Expired,
     /// The server never takes this key, for this reason.
     Rejected(String),
     /// The server takes no key now, for this reason.
     Failed(String),
-    /// It would do this harm, which the person has not accepted.
+    /// Restoring the key would do this harm, which the person has not accepted.
     Refused(String),
-    /// It can be tried again after a new poll.
+    /// The key can be tried again after a new poll.
     Postponed(String),
 }
 

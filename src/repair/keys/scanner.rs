@@ -153,7 +153,7 @@ impl KeyScanner {
 
     /// Sends one SCAN. Returns the next cursor and the wanted keys.
     async fn scan(&mut self, cursor: u64) -> Result<(u64, Vec<Vec<u8>>)> {
-        // Names and the replies about their sizes are in flight, too.
+        // The count depends on the size of a batch, because the names and the replies about their sizes take memory, too.
         let count = (self.batch_bytes / 512).to_string();
         let reply = self.server.call(&["SCAN", &cursor.to_string(), "COUNT", &count]).await?;
         let Some([next, Reply::Array(names)]) = reply.array() else {
@@ -244,7 +244,7 @@ async fn read_milliseconds(server: &mut Connection) -> Result<u64> {
     Ok(seconds * 1000 + micros / 1000)
 }
 
-/// Lets a connection read a key that takes so many bytes of memory.
+/// Prepares a connection to read a key that takes `size` bytes of memory.
 pub(crate) fn expect_size(server: &mut Connection, size: u64) {
     server.value_limit =
         size.saturating_mul(2).clamp(VALUE_LIMIT as u64, MAX_VALUE_BYTES).try_into().unwrap_or(usize::MAX);

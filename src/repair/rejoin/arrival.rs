@@ -35,7 +35,7 @@ pub(crate) async fn wait_for_all(
     }
     check_command(&session.view.facts, command.operation.name_main_command())?;
 
-    // Before the wait, so that a signal finds the holds to name.
+    // The holds are looked up before the wait, so that the run can name them if a signal ends it.
     let holders = list_named_holders(&session.view, calls);
     for holder in &holders {
         session.record_hold(holder, true);

@@ -18,7 +18,7 @@ use rce_diagnosis::operations::rejoin::{find_newer_copy, list_newest_first};
 /// The file for one node.
 pub(super) struct NodeFile {
     node: NodeId,
-    /// The earlier file whose name it takes when it is complete.
+    /// The earlier file, whose name the new file takes when it is complete.
     earlier: Option<EarlierFile>,
     pub(super) writer: KeyWriter,
 }

@@ -31,7 +31,7 @@ impl Session {
             let table = async { self.connect(&target).await?.read_table().await }.await;
             let is_foreign = match &table {
                 Ok(table) => is_in_other_cluster(&self.view, table, is_seed),
-                // The configured login is not sent to it, so only its own cluster could show that it belongs here.
+                // The configured login is not sent to this server, so only its own cluster could show that it belongs here.
                 Err(error) => is_seed && error.needs_other_login() && self.view.has_reply(),
             };
             if is_foreign {

@@ -13,10 +13,10 @@ use rce_diagnosis::operations::rejoin::links::Protection;
 /// The node of one call.
 pub(crate) struct NamedNode {
     pub(crate) name: String,
-    /// `None` if no member has this name.
+    /// The id of the node; `None` if no member has this name.
     pub(crate) id: Option<NodeId>,
     pub(crate) file: Option<PathBuf>,
-    /// What protected its keys before the first call could end a hold.
+    /// What protected the keys of the node before the first call could end a hold.
     pub(crate) protection: Protection,
     /// Set when any call has saved the node.
     pub(crate) saved: OnceLock<()>,

@@ -16,7 +16,6 @@ use rce_cluster::model::cluster_view::ClusterView;
 /// The most calls that read or write keys at the same time. Each needs memory for its buffers and for its largest key.
 const MAX_TRANSFERS: usize = 3;
 
-/// The state of the whole run.
 pub(crate) struct SharedRun {
     cluster: Mutex<SharedCluster>,
     /// Delays the common question. Each call holds this lock for reading until it has printed its announcement, or has ended.
@@ -45,7 +44,7 @@ pub(super) struct Share {
     announcement: Option<OwnedRwLockReadGuard<()>>,
     asks_separately: bool,
     settings: Option<OwnedMutexGuard<()>>,
-    /// The number of the login with which it has begun its attempt.
+    /// The number of the login with which this call has begun its attempt.
     login: usize,
 }
 

@@ -11,7 +11,6 @@ use rce_cluster::model::formats::format_keys;
 use rce_diagnosis::operations::arguments::{Operation, Restore};
 use rce_diagnosis::operations::origin::Origin;
 
-/// The files of one run.
 #[derive(Default)]
 pub(super) struct SideFiles {
     backup: Option<KeyWriter>,

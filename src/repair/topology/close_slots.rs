@@ -28,7 +28,7 @@ use rce_diagnosis::operations::topology::close_slots::{
 };
 use rce_diagnosis::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
 
-/// A key of so many bytes blocks both nodes noticeably while it moves.
+/// A key of at least this size in bytes blocks both nodes noticeably while it moves.
 const HUGE_KEY: u64 = 16 << 20;
 
 const FAILURE: &str = "Some slots are still open.";
@@ -271,7 +271,7 @@ async fn save_doubles(
 
     for (database, names) in doubles {
         migration.select(*database).await?;
-        // One at a time: a key is usually on both nodes because it was too large for MIGRATE.
+        // The keys are read one at a time, because a key is usually on both nodes when it was too large for MIGRATE.
         for name in names {
             let keys = read_keys(&mut migration.target, &info, &[name], &SlotSet::all()).await?;
             session.save_dropped(&target.to_string(), &origin, *database, &keys).await?;

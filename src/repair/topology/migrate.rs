@@ -21,7 +21,6 @@ use rce_diagnosis::operations::topology::plan::NodeCommand;
 /// The most keys in one `MIGRATE`.
 pub(super) const BATCH_KEYS: usize = 100;
 
-/// The name of a key.
 pub(super) type Key = Vec<u8>;
 
 /// The two ends of a migration.

@@ -22,7 +22,8 @@ pub(super) const REPEAT: Duration = Duration::from_secs(3);
 /// The message for a poll that gives other terms than those to which the person has agreed.
 pub(super) const CHANGED: &str = "The cluster has changed. Run the command again.";
 
-/// So many polls in a row must show an obstacle. A poll reads the nodes at different moments, so one can show half of a change.
+/// The number of polls in a row that must show an obstacle. A poll reads the nodes at different moments, so a single poll can show half of
+/// a change.
 const CONFIRMATIONS: u32 = 3;
 
 /// The most lines of commands that are printed, except in a dry run.
@@ -137,9 +138,9 @@ pub(super) async fn send(session: &mut Session, commands: &[NodeCommand]) -> Res
 
 /// How a plan is carried out.
 pub(super) struct Attempts<'a> {
-    /// Time after which its commands are sent again.
+    /// Time after which the commands of the plan are sent again.
     pub(super) interval: Duration,
-    /// Time after which it has failed.
+    /// Time after which the plan has failed.
     pub(super) limit: Duration,
     /// The sentences that are printed if the plan has not succeeded within `limit`.
     pub(super) failure: &'a str,

@@ -1,5 +1,5 @@
-//! Writes the files of `export` into a directory that may have those of an earlier version. A file is renewed only if it is as
-//! `export` wrote it; the record in the directory has a hash of each for that.
+//! Writes the files of `export` into a directory that may have the files of an earlier version. A file is renewed only if the user has not
+//! edited it. To detect edits, a record in the directory has the hash of each file.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -13,13 +13,12 @@ use serde::{Deserialize, Serialize};
 
 use super::options::Options;
 
-/// The name of the record.
 const RECORD: &str = ".export.json";
 
-/// The version of its format.
+/// The version of the format of the record.
 const VERSION: u32 = 1;
 
-/// Largest file that is compared, in bytes. A larger one is not ours.
+/// Largest file that is compared, in bytes. `export` has written no larger file.
 const MAX_SIZE: u64 = 16 << 20;
 
 /// The hashes of the files of those versions that wrote no record, each with the name of its file.
@@ -34,7 +33,6 @@ pub(super) struct ExportRecord {
     hashes: BTreeMap<String, String>,
 }
 
-/// One file to write.
 pub(super) struct ExportedFile<'a> {
     pub(super) name: &'a str,
     pub(super) text: String,
@@ -136,7 +134,7 @@ pub(super) fn read_file(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
 fn replace_all(writes: &[(PathBuf, &str)]) -> anyhow::Result<()> {
     let mut temporary = TemporaryFiles(Vec::new());
     for (path, text) in writes {
-        // A link keeps leading to the file.
+        // If the path is a symbolic link, its target is replaced, so that the link stays.
         let target = path.canonicalize().unwrap_or_else(|_| path.clone());
         temporary
             .write(target, text)

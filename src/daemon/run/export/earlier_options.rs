@@ -43,7 +43,7 @@ impl EarlierFiles {
         options.scrape = options.scrape.or(self.find_scrape());
 
         if options.labels.is_empty() && options.node_labels.is_empty() {
-            // Every rule has all labels.
+            // All rules have the same labels, so the first rule is enough.
             let rule = &self.migration["groups"][0]["rules"][0];
             options.labels = list_labels(&rule["labels"]);
             options.node_labels = list_node_labels(rule["expr"].as_str().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! What the files of `export` depend on. A directory remembers it, so that a later `export` needs no flags.
+//! The options on which the files of `export` depend. They are recorded in the directory, so that a later `export` needs no flags.
 
 use std::collections::BTreeMap;
 

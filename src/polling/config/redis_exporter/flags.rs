@@ -4,19 +4,18 @@ use Counterpart::{Converted, Missing, Unneeded};
 
 /// What this exporter has in place of a flag of redis_exporter.
 pub(super) enum Counterpart {
-    /// A configuration key.
+    /// The flag is converted to a configuration key.
     Converted,
-    /// Nothing, and nothing is lost.
+    /// The flag has no counterpart, and needs none.
     Unneeded,
-    /// Nothing; the text says why, or what to use.
+    /// The flag has no counterpart. The text explains why, or what to use.
     Missing(&'static str),
 }
 
-/// A flag of redis_exporter.
 pub(super) struct Flag {
-    /// Its name without dashes.
+    /// The name, without the leading dashes.
     pub(super) name: &'static str,
-    /// Whether it is on or off and takes a value only after `=`.
+    /// Whether the flag is on or off, and takes a value only after `=`.
     pub(super) is_switch: bool,
     pub(super) counterpart: Counterpart,
 }
@@ -119,7 +118,7 @@ pub(super) const FLAGS: [Flag; 59] = [
 ];
 
 impl Flag {
-    /// The environment variable that sets it too.
+    /// The environment variable that sets the same as this flag.
     pub(super) fn variable(&self) -> String {
         let name = self.name.replace(['.', '-'], "_").to_uppercase();
         match name.strip_prefix("REDIS_") {

@@ -14,7 +14,7 @@ use rce_cluster::model::text_encoding::convert_to_utf8;
 
 /// What a password file contains.
 pub(super) enum PasswordFile {
-    /// Unknown: it is on another machine, or belongs to another user.
+    /// The content is unknown, because the file is on another machine, or belongs to another user.
     Unreadable,
     /// The absolute path of the file, and the one password in it.
     Plain(PathBuf, SecretString),

@@ -9,7 +9,7 @@ use rce_cluster::model::watched_keys::{MAX_KEYS, MAX_NAME_BYTES};
 /// The flags that list keys.
 pub(super) const FLAGS_WITH_KEYS: [&str; 2] = ["check-single-keys", "check-single-streams"];
 
-/// The keys of these flags.
+/// The keys that the flags in `FLAGS_WITH_KEYS` list.
 #[derive(Default)]
 pub(super) struct SingleKeys {
     names: Vec<String>,
@@ -34,7 +34,7 @@ impl SingleKeys {
         self.left_out.push(format!("# {origin}, item {item:?}: {reason}.\n"));
     }
 
-    /// The lines for one cluster; empty without keys.
+    /// Writes the setting `watched_keys` for one cluster. The text is empty if there are no keys.
     pub(super) fn to_setting(&self) -> String {
         if self.names.is_empty() {
             return String::new();

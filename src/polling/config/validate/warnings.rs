@@ -14,7 +14,7 @@ const NO_HOST: &str =
 
 /// Adds the warnings about clusters, each of which comes with its index in the configuration.
 pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluster)>, report: &mut Report) {
-    // Hundreds of clusters may share their files.
+    // The results are cached, because hundreds of clusters may share their TLS files.
     let mut by_files = BTreeMap::new();
     for (n, cluster) in clusters {
         let mut warnings = find_mistyped_hosts(cluster);

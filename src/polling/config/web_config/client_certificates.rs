@@ -68,13 +68,13 @@ pub(super) fn authority_verifier(
 /// What clients must present if the server requests a certificate.
 #[derive(Debug)]
 pub(super) struct Verifier {
-    /// Present if a certificate authority must have signed it.
+    /// Set if a certificate authority must have signed the client's certificate.
     pub(super) by_authority: Option<Arc<dyn ClientCertVerifier>>,
     /// Certificates that are trusted themselves: webpki refuses one that signed itself.
     pub(super) trusted: Vec<CertificateDer<'static>>,
     /// Clients without a certificate are refused.
     pub(super) mandatory: bool,
-    /// Subject alternative names (SAN) of which it must have one.
+    /// Subject alternative names (SAN), of which the client's certificate must have one.
     pub(super) allowed_names: Option<Vec<String>>,
     pub(super) provider: CryptoProvider,
 }

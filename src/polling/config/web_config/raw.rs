@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer};
 use super::super::read::Keys;
 use rce_cluster::model::units::{self, Text};
 
-/// Holds hashes and keys: none of these types implements `Debug`.
+/// The whole web configuration. It holds hashes and keys, so none of the types in this file implements `Debug`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct RawWebConfig {
@@ -73,7 +73,7 @@ pub(super) struct RawRateLimit {
     pub(super) burst: u32,
 }
 
-/// Text or a number: people write `X-XSS-Protection: 1`.
+/// Reads the value of a header as text or as a number, because people write `X-XSS-Protection: 1`.
 fn header<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
     units::parsed(from, |text| Some(text.to_owned()), "no header")
 }

@@ -33,7 +33,7 @@ const NOT_OFFERED_SUITES: [&str; 4] = [
 /// A curve that Go supports and ring does not.
 const NOT_OFFERED_CURVE: &str = "CurveP521";
 
-/// In order of preference.
+/// The supported curves, in order of preference.
 const CURVES: [(&str, &dyn SupportedKxGroup); 3] = [
     ("X25519", ring::kx_group::X25519),
     ("CurveP256", ring::kx_group::SECP256R1),
@@ -51,7 +51,7 @@ pub(super) struct Validator<'a> {
 }
 
 impl Validator<'_> {
-    /// Returns nothing if the section is empty, or wrong; then there are errors.
+    /// Makes the TLS configuration of the server. Returns `None` if the section is empty, or if it is wrong. A wrong section adds errors.
     pub(super) fn validate(mut self, raw: &RawServerTls) -> Option<Arc<ServerConfig>> {
         // Any key asks for TLS: a section that only sets a version must not lead to plain HTTP.
         if *raw == RawServerTls::default() {
@@ -76,7 +76,7 @@ impl Validator<'_> {
         let key = key?;
 
         let builder = ServerConfig::builder_with_provider(provider.into()).with_protocol_versions(&versions);
-        // Fails only for a list of suites of TLS 1.3 without that version.
+        // This call fails only if all suites are for TLS 1.3, and that version is not allowed.
         let builder = builder
             .map_err(|error| {
                 self.section.inconsistent("cipher_suites", format!("for these versions: {error}"));
@@ -298,7 +298,7 @@ fn suites_by_name() -> Vec<(&'static str, SupportedCipherSuite)> {
     ring::ALL_CIPHER_SUITES.iter().map(|suite| (iana_name(*suite), *suite)).collect()
 }
 
-/// rustls marks the suites of TLS 1.3 in their names, the registry of IANA does not.
+/// The name of a cipher suite in the registry of IANA. rustls marks the suites of TLS 1.3 in their names, and the registry does not.
 fn iana_name(suite: SupportedCipherSuite) -> &'static str {
     match suite.suite().as_str().unwrap_or_default() {
         "TLS13_AES_128_GCM_SHA256" => "TLS_AES_128_GCM_SHA256",

@@ -9,7 +9,6 @@ use crate::query::protocol_detection::plain_port_error;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::time::WallTime;
 
-/// Classifies the error that ended a handshake.
 pub(super) fn classify_handshake_error(error: &io::Error) -> ClassifiedError {
     match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
         Some(Error::InvalidMessage(_)) => plain_port_error(),

@@ -15,7 +15,6 @@ use rce_diagnosis::operations::server_state::Reliance;
 /// How long the end of a restore waits for replicas. It has deleted nothing, so it does not depend on them.
 const REPLICA_WAIT: Duration = Duration::from_secs(5);
 
-/// A key that does not expire, and the primary to which it went.
 struct Sample {
     receiver: Target,
     database: u32,
