@@ -14,16 +14,17 @@ use std::sync::Arc;
 use std::thread::{JoinHandle, spawn};
 use std::time::Duration;
 
-/// Where the sender's id stands in the header of a message: every message of a link has the same.
+/// The position of the sender's id in the header of a message. All messages of a link have the same sender.
 const SENDER: std::ops::Range<usize> = 40..80;
 
-/// How soon a cut is noticed.
-const NOTICED: Duration = Duration::from_millis(100);
+/// The longest time until a relay notices a cut.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 fn main() {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let (file, nodes) = words.split_first().expect("a file, and three words per node");
     let file: Arc<str> = Arc::from(&**file);
+
     let relays: Vec<JoinHandle<()>> = nodes.chunks_exact(3).map(|node| relay(&file, node)).collect();
     for relay in relays {
         relay.join().expect("it listens for ever");
@@ -34,21 +35,29 @@ fn main() {
 fn relay(file: &Arc<str>, node: &[String]) -> JoinHandle<()> {
     let [listen, bus, id] = node else { unreachable!("chunks of three") };
     let listener = TcpListener::bind(format!("127.0.0.1:{listen}")).expect("the port is free");
-    let (file, to, id) = (Arc::clone(file), format!("127.0.0.1:{bus}"), id.clone());
+
+    let file = Arc::clone(file);
+    let bus_address = format!("127.0.0.1:{bus}");
+    let id = id.clone();
+
     spawn(move || {
         for peer in listener.incoming().flatten() {
-            let (file, to, id) = (Arc::clone(&file), to.clone(), id.clone());
+            let file = Arc::clone(&file);
+            let bus_address = bus_address.clone();
+            let id = id.clone();
+
             // If a link breaks, the node that opened it opens another.
-            spawn(move || drop(forward(&file, peer, &to, &id)));
+            spawn(move || drop(forward(&file, peer, &bus_address, &id)));
         }
     })
 }
 
-/// One link until an end closes it or a cut goes through it.
-fn forward(file: &str, mut peer: TcpStream, to: &str, receiver: &str) -> std::io::Result<()> {
+/// Forwards one link to the node with the id `receiver`, until one end closes the link or a cut separates its two nodes.
+fn forward(file: &str, mut peer: TcpStream, bus_address: &str, receiver: &str) -> std::io::Result<()> {
     let mut head = [0; SENDER.end];
     peer.read_exact(&mut head)?;
     let sender = String::from_utf8_lossy(&head[SENDER]).into_owned();
+
     let is_cut = move |receiver: &str| {
         let cut = std::fs::read_to_string(file).unwrap_or_default();
         cut.contains(&*sender) != cut.contains(receiver)
@@ -56,14 +65,18 @@ fn forward(file: &str, mut peer: TcpStream, to: &str, receiver: &str) -> std::io
     if is_cut(receiver) {
         return Ok(());
     }
-    let mut node = TcpStream::connect(to)?;
+
+    let mut node = TcpStream::connect(bus_address)?;
     node.write_all(&head)?;
-    let (mut from, mut back) = (node.try_clone()?, peer.try_clone()?);
+
+    let mut from_node = node.try_clone()?;
+    let mut to_peer = peer.try_clone()?;
     let answers = spawn(move || {
-        drop(std::io::copy(&mut from, &mut back));
-        drop(back.shutdown(Shutdown::Both));
+        drop(std::io::copy(&mut from_node, &mut to_peer));
+        drop(to_peer.shutdown(Shutdown::Both));
     });
-    peer.set_read_timeout(Some(NOTICED))?;
+
+    peer.set_read_timeout(Some(CHECK_INTERVAL))?;
     let mut buffer = [0; 16384];
     while !is_cut(receiver) {
         match peer.read(&mut buffer) {
@@ -73,6 +86,7 @@ fn forward(file: &str, mut peer: TcpStream, to: &str, receiver: &str) -> std::io
             Err(_) => break,
         }
     }
+
     drop(node.shutdown(Shutdown::Both));
     drop(peer.shutdown(Shutdown::Both));
     drop(answers.join());

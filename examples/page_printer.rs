@@ -21,25 +21,26 @@ use axum::routing::post;
 use serde_json::Value;
 
 /// Whether each alert fires, by fingerprint. Alertmanager repeats the whole group whenever one of its alerts changes.
-type Told = Arc<Mutex<BTreeMap<String, bool>>>;
+type AlertStates = Arc<Mutex<BTreeMap<String, bool>>>;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() {
     let address = std::env::args().nth(1).expect("an address to listen on");
     let listener = tokio::net::TcpListener::bind(address).await.expect("the address is free");
-    let routes = Router::new().route("/{receiver}", post(notified)).with_state(Told::default());
+    let routes =
+        Router::new().route("/{receiver}", post(print_notification)).with_state(AlertStates::default());
     axum::serve(listener, routes).await.expect("it serves");
 }
 
-async fn notified(State(told): State<Told>, body: Bytes) -> StatusCode {
+async fn print_notification(State(states): State<AlertStates>, body: Bytes) -> StatusCode {
     let Ok(notification) = serde_json::from_slice::<Value>(&body) else { return StatusCode::BAD_REQUEST };
 
-    let mut told = told.lock().expect("no panic while it is held");
+    let mut states = states.lock().expect("no panic while it is held");
     let mut new = Vec::new();
     let mut resolved = Vec::new();
     for alert in notification["alerts"].as_array().into_iter().flatten() {
         let is_firing = alert["status"] == "firing";
-        let was_firing = told.insert(alert["fingerprint"].to_string(), is_firing).unwrap_or(false);
+        let was_firing = states.insert(alert["fingerprint"].to_string(), is_firing).unwrap_or(false);
         if is_firing && !was_firing {
             new.push(alert);
         } else if was_firing && !is_firing {
@@ -59,23 +60,30 @@ fn print(alerts: &[&Value], firing: bool) {
     let more = if alerts.len() > 1 { format!(" (and {} more)", alerts.len() - 1) } else { String::new() };
 
     let text = |kind: &str, name: &str| alert[kind][name].as_str().unwrap_or_default().to_owned();
-    let (priority, name) = (text("labels", "priority"), text("labels", "alertname"));
+    let priority = text("labels", "priority");
+    let name = text("labels", "alertname");
     let verb = match (firing, &*priority) {
         (false, _) => "resolved",
         (true, "P1") => "PAGE",
         (true, "P2") => "within the hour",
         (true, _) => "ticket",
     };
-    let terminal = stdout().is_terminal();
-    // Overwrites the status line, which the demo prints every second.
-    let (line, end) = match (terminal, firing, &*priority) {
+
+    // On a terminal, the line has a colour and overwrites the status line, which the demo prints every second.
+    let is_terminal = stdout().is_terminal();
+    let (line, end) = match (is_terminal, firing, &*priority) {
         (false, ..) => ("", ""),
         (_, false, _) => ("\r\x1b[K\x1b[32m", "\x1b[0m"),
         (_, true, "P1") => ("\r\x1b[K\x1b[1;31m", "\x1b[0m"),
         (_, true, _) => ("\r\x1b[K\x1b[33m", "\x1b[0m"),
     };
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()) % 86400;
-    let (hour, minute, second) = (now / 3600, now / 60 % 60, now % 60);
+
+    let second_of_day =
+        SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()) % 86400;
+    let hour = second_of_day / 3600;
+    let minute = second_of_day / 60 % 60;
+    let second = second_of_day % 60;
+
     let summary = text("annotations", "summary");
     println!("{line}{hour:02}:{minute:02}:{second:02} UTC  {verb}: {priority} {name}: {summary}{more}{end}");
     if firing {

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use rand::random_range;
 use redis::{Client, Connection, Pipeline, cmd, pipe};
 
-/// Hash tags, three for each of three equal shards. Each has its own connection.
+/// Hash tags, three for each of three equal shards. Each tag has its own connection.
 const TAGS: [&str; 9] = ["b", "f", "j", "c", "g", "k", "a", "e", "i"];
 
 /// Products of each tag. Together they fill the replication backlogs, so that the memory of the nodes does not grow later.
@@ -36,7 +36,7 @@ const RANKING: &str = "sale:{b}:ranking";
 const RANKING_SCRIPT: &str = "local sum, all = 0, redis.call('ZRANGE', KEYS[1], 0, -1) \
     for _ = 1, 20 do for _, product in ipairs(all) do sum = sum + product end end return sum";
 
-/// It takes two seconds on any machine, which is less than the node timeout.
+/// The script of a report. It takes two seconds on any machine, which is less than the node timeout.
 const REPORT_SCRIPT: &str = "local function now() local time = redis.call('TIME') return time[1] + time[2] / 1e6 end \
     local done = now() + 2 repeat for _ = 1, 1e6 do end until now() > done";
 
@@ -45,6 +45,7 @@ fn main() {
     let faults = PathBuf::from(args.next().expect("a directory"));
     let seeds = Vec::from_iter(args);
     assert!(!seeds.is_empty(), "no seed");
+
     scope(|threads| {
         for tag in TAGS {
             threads.spawn(|| serve_customers(SlotClient::new("shop-web", &seeds), tag));
@@ -64,7 +65,13 @@ fn serve_customers(mut client: SlotClient<'_>, tag: &str) {
     for product in 0..PRODUCTS {
         catalogue.set(format!("product:{{{tag}}}:{product}"), "x".repeat(PRODUCT_BYTES));
     }
-    while !client.send(&catalogue) {}
+    loop {
+        let is_stored = client.send(&catalogue);
+        if is_stored {
+            break;
+        }
+    }
+
     let started = Instant::now();
     loop {
         let mut visit = pipe();
@@ -74,6 +81,7 @@ fn serve_customers(mut client: SlotClient<'_>, tag: &str) {
         }
         visit.set_ex(format!("session:{{{tag}}}:{}", random_range(0..20)), "cart", 600);
         client.send(&visit);
+
         let wave = (started.elapsed().as_secs_f64() / 300.0 * std::f64::consts::TAU).sin();
         sleep(Duration::from_secs_f64(0.1 / (1.0 + 0.2 * wave)));
     }
@@ -87,6 +95,7 @@ fn run_mail_queue(mut client: SlotClient<'_>) {
             commands.rpush(MAILS, Vec::from_iter(0..60));
         }
         commands.lpop(MAILS, None);
+
         client.send(&commands);
         sleep(Duration::from_millis(500));
     }
@@ -104,30 +113,42 @@ fn run_order_stream(mut client: SlotClient<'_>) {
             commands.cmd("EVAL").arg(SHIP_SCRIPT).arg(1).arg(&[ORDERS, SHIPPING]);
             commands.cmd("XREADGROUP").arg(&["GROUP", SHIPPING, "worker-1", "STREAMS", ORDERS, ">"]);
         }
+
         client.send(&commands);
         sleep(Duration::from_millis(500));
     }
 }
 
 fn run_sale(mut client: SlotClient<'_>, switch: &Path) {
-    let (mut fill, mut calls) = (pipe(), pipe());
+    let mut fill = pipe();
     fill.zadd_multiple(RANKING, &Vec::from_iter((0..500).map(|product| (product, product))));
+
+    let mut calls = pipe();
     for _ in 0..SALE_BATCH {
         calls.add_command(cmd("EVAL").arg(RANKING_SCRIPT).arg(1).arg(RANKING).clone());
     }
+
     loop {
         wait_for(switch);
         client.send(&fill);
-        while switch.exists() && client.send(&calls) {}
+
+        while switch.exists() {
+            let has_succeeded = client.send(&calls);
+            if !has_succeeded {
+                break;
+            }
+        }
     }
 }
 
 fn run_reports(mut client: SlotClient<'_>, switch: &Path) {
     let mut report = pipe();
     report.cmd("EVAL").arg(REPORT_SCRIPT).arg(1).arg("report:{c}");
+
     loop {
         wait_for(switch);
-        if client.send(&report) {
+        let has_succeeded = client.send(&report);
+        if has_succeeded {
             sleep(Duration::from_secs(15));
         }
     }
@@ -155,14 +176,22 @@ impl<'a> SlotClient<'a> {
     /// Sends commands, and returns whether all have succeeded. After a failure it pauses.
     fn send(&mut self, commands: &Pipeline) -> bool {
         let Err(error) = self.try_send(commands) else { return true };
-        if error.is_io_error() && self.connection.take().is_none() {
-            self.address.clone_from(&self.seeds[random_range(0..self.seeds.len())]);
+
+        if error.is_io_error() {
+            let was_connected = self.connection.is_some();
+            self.connection = None;
+            if !was_connected {
+                self.address.clone_from(&self.seeds[random_range(0..self.seeds.len())]);
+            }
         }
+
         let replies = error.into_server_errors();
         let moved = replies.iter().flat_map(|all| all.iter()).find(|(_, reply)| reply.code() == "MOVED");
         if let Some((_, owner)) = moved.and_then(|(_, reply)| reply.details()?.split_once(' ')) {
-            (self.address, self.connection) = (owner.to_owned(), None);
+            owner.clone_into(&mut self.address);
+            self.connection = None;
         }
+
         sleep(Duration::from_millis(200));
         false
     }
