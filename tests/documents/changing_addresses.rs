@@ -27,14 +27,17 @@ fn assert_result(step: &str, input: &[Value], has_rules: bool, expr: &str, at: &
     if !available(&promtool) {
         return;
     }
+
     let rules = Vec::from_iter(
         has_rules.then_some(concat!(env!("CARGO_MANIFEST_DIR"), "/alerts/exporter.rules.yml")),
     );
     let case = json!({"expr": expr, "eval_time": at, "exp_samples": samples});
     let test = json!({"interval": step, "input_series": input, "promql_expr_test": [case]});
+
     let file = tempfile::NamedTempFile::new().unwrap();
     let tests = json!({"rule_files": rules, "evaluation_interval": step, "tests": [test]});
     std::fs::write(&file, tests.to_string()).unwrap();
+
     let output = Command::new(promtool).args(["test", "rules"]).arg(file.path()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }
@@ -63,8 +66,10 @@ fn assert_panel(location: &str, step: &str, input: &[Value], at: &str, expected:
 /// An exporter that runs for 72 steps from `start`. In its steps 30 and 31 no slot is served if it `sees_outage`. Each sees a
 /// failover.
 fn exporter(name: &str, seconds: u64, start: u64, sees_outage: bool) -> Vec<Value> {
-    let (labels, step) = (format!("instance={name:?}"), SLOTS * seconds);
+    let labels = format!("instance={name:?}");
+    let step = SLOTS * seconds;
     let unserved = if sees_outage { format!("0x29 {step} {}x40", 2 * step) } else { "0x71".to_owned() };
+
     vec![
         series("slots_observed_seconds_total", &labels, &after(start, &format!("0+{step}x71"))),
         series(
@@ -78,12 +83,16 @@ fn exporter(name: &str, seconds: u64, start: u64, sees_outage: bool) -> Vec<Valu
 
 #[test]
 fn exporters_that_replace_each_other_add_up_and_a_pair_counts_once() {
-    let (step, seconds, end) = ("1m", 60, "719m");
+    let step = "1m";
+    let seconds = 60;
+    let end = "719m";
+
     // The second of a pair runs never, always, only around the outage, or always except then.
     for paired in [vec![], Vec::from_iter(0..10), vec![4], vec![0, 1, 2, 3, 5, 6, 7, 8, 9]] {
         let first = (0..10).flat_map(|pod| exporter(&format!("a{pod}"), seconds, 72 * pod, pod == 4));
         let second = paired.iter().flat_map(|pod| exporter(&format!("b{pod}"), seconds, 72 * pod, *pod == 4));
         let input: Vec<_> = first.chain(second).collect();
+
         let unserved = 2.0 / 720.0;
         assert_panel("cluster: Service, 30 days A", step, &input, end, 1.0 - unserved, unserved * 0.03);
         let used = unserved / 0.01;
@@ -99,6 +108,7 @@ fn error_budget_is_never_below_zero() {
         series("slots_unserved_seconds_total", r#"reason="no_owner""#, &always),
         series("slots_observed_seconds_total", "", &always),
     ];
+
     assert_panel(BUDGET, "1m", &input, "600m", 0.0, 0.0);
 }
 
@@ -109,6 +119,7 @@ fn node_has_one_line_with_its_name_although_its_role_has_changed() {
         series("node_name_info", "redis_node='a',name='a (redis-0)',role='replica'", "_ 1"),
         series("node_clients_connected", "redis_node='a'", "5 5"),
     ];
+
     let samples = json!([{"labels": "{redis_node='a',name='a (redis-0)'}", "value": 5}]);
     assert_result("1m", &input, false, &find_query("cluster: Connections by node A"), "1m", samples);
 }
@@ -124,6 +135,7 @@ fn table_of_nodes_has_nodes_that_are_down_and_no_previous_addresses() {
         node("current", &after(10, "1x20"), &after(10, "1x20")),
         node("down", "1x9 stale", "1x9 0x20"),
     ];
+
     let expr = format!("group by (redis_node) ({})", find_query("cluster: Nodes B"));
     assert_result("1m", &input.concat(), false, &expr, "25m", list_nodes(&["current", "down"]));
 }
@@ -144,28 +156,21 @@ fn restart(before: &[&str], now: &[&str]) -> Vec<Value> {
     for (nodes, start, steps, instances) in [(before, 0, 70, ["a", "b"]), (now, 80, 30, ["c", "d"])] {
         for (node, instance) in nodes.iter().flat_map(|node| instances.map(|instance| (node, instance))) {
             let words: Vec<_> = node.split(' ').collect();
-            let labels = format!("instance={instance:?},redis_node={:?}", words[0]);
+            let [address, id, role, keys, ref flags @ ..] = words[..] else { panic!("{node}") };
+            let labels = format!("instance={instance:?},redis_node={address:?}");
+
             let mut add = |metric: &str, more: &str, value: &str| {
-                input.push(series(
-                    metric,
-                    &format!("{labels}{more}"),
-                    &after(start, &format!("{value}x{steps}")),
-                ));
+                let values = after(start, &format!("{value}x{steps}"));
+                input.push(series(metric, &format!("{labels}{more}"), &values));
             };
-            add(
-                "node_uptime_seconds",
-                "",
-                if start == 0 || words.contains(&"running") { "9000+60" } else { "10+60" },
-            );
-            add("node_info", &format!(",node_id={:?},role={:?}", words[1], words[2]), "1");
-            add("node_memory_evicting", "", if words.contains(&"evicting") { "1" } else { "0" });
-            if words[3] != "0" {
-                add("node_keys", r#",db="0""#, words[3]);
-                add(
-                    "node_keys_expiring",
-                    r#",db="0""#,
-                    if words.contains(&"expiring") { words[3] } else { "0" },
-                );
+
+            let has_restarted = start > 0 && !flags.contains(&"running");
+            add("node_uptime_seconds", "", if has_restarted { "10+60" } else { "9000+60" });
+            add("node_info", &format!(",node_id={id:?},role={role:?}"), "1");
+            add("node_memory_evicting", "", if flags.contains(&"evicting") { "1" } else { "0" });
+            if keys != "0" {
+                add("node_keys", r#",db="0""#, keys);
+                add("node_keys_expiring", r#",db="0""#, if flags.contains(&"expiring") { keys } else { "0" });
             }
         }
     }
@@ -180,7 +185,9 @@ const BEFORE: [&str; 4] = ["a A primary 5000", "b B primary 5000", "c C primary 
 
 #[test]
 fn keys_are_missing_on_a_node_with_a_new_address() {
-    let (b, c) = ("y B primary 5000", "z C primary 900");
+    let b = "y B primary 5000";
+    let c = "z C primary 900";
+
     assert_missing(&BEFORE, &["x A primary 2000", b, c, "s R replica 2000"], &["x"]);
     assert_missing(&BEFORE, &["x NEW primary 0", b, c], &["x"]);
     assert_missing(
@@ -189,6 +196,7 @@ fn keys_are_missing_on_a_node_with_a_new_address() {
         &["x"],
     );
     assert_missing(&BEFORE, &["s R primary 0", "x A replica 0", b, c], &["s"]);
+
     // The nodes have exchanged their addresses.
     assert_missing(&BEFORE, &["c A primary 900", "a C primary 900", b], &["c"]);
 }
@@ -202,9 +210,12 @@ fn keys_are_missing_without_series_of_ids() {
 
 #[test]
 fn no_keys_are_missing_if_the_primaries_still_have_them() {
-    let (b, c) = ("y B primary 5000", "z C primary 900");
+    let b = "y B primary 5000";
+    let c = "z C primary 900";
+
     assert_missing(&BEFORE, &["x A primary 5000", b, c], &[]);
     assert_missing(&BEFORE, &["c A primary 5000", "a C primary 900", b], &[]);
+
     // A reshard, a removed primary next to a new one, a removed replica next to a new node, and a failover.
     assert_missing(&BEFORE, &["x A primary 1000", b, "z C primary 4900"], &[]);
     assert_missing(&BEFORE, &["x NEW primary 0", "y B primary 10000", c], &[]);
@@ -231,15 +242,13 @@ fn trend_of_memory_goes_on_with_a_new_exporter() {
                 ("info", "1"),
             ];
             for (metric, value) in values {
-                input.push(series(
-                    &format!("node_{metric}"),
-                    &labels,
-                    &after(start, &format!("{value}x{steps} stale")),
-                ));
+                let samples = after(start, &format!("{value}x{steps} stale"));
+                input.push(series(&format!("node_{metric}"), &labels, &samples));
             }
         }
         input
     };
+
     assert_alerts("RedisClusterMemoryFullSoon", &input("500+3", "680+3"), "70m", &["n"]);
     // Twenty minutes of growth are no trend of an hour.
     assert_alerts("RedisClusterMemoryFullSoon", &input("600", "600+2"), "80m", &[]);

@@ -51,9 +51,8 @@ fn json_has_no_lint_problems() {
 #[test]
 fn queries_use_only_exported_metrics() {
     let catalogue = meaning::Catalogue::new();
-    assert_no_problems(
-        &all_dashboards().iter().flat_map(|dashboard| catalogue.problems(dashboard)).collect::<Vec<_>>(),
-    );
+    let problems = all_dashboards().iter().flat_map(|dashboard| catalogue.problems(dashboard));
+    assert_no_problems(&Vec::from_iter(problems));
 }
 
 #[test]
@@ -61,9 +60,10 @@ fn thresholds_are_those_of_the_checks() {
     let limits = meaning::Limit::all();
     let dashboards = all_dashboards();
     let panels = || dashboards.iter().flat_map(Dashboard::data_panels);
-    assert_no_problems(
-        &panels().flat_map(|panel| meaning::threshold_problems(panel, &limits)).collect::<Vec<_>>(),
-    );
+
+    let problems = panels().flat_map(|panel| meaning::threshold_problems(panel, &limits));
+    assert_no_problems(&Vec::from_iter(problems));
+
     let astray = panels().filter(|panel| !meaning::steps_ascend(*panel)).map(Panel::location);
     assert_no_problems(&astray.collect::<Vec<_>>());
 }

@@ -49,14 +49,16 @@ fn as_text(value: &Value) -> &str {
 
 #[test]
 fn every_yaml_file_is_valid() {
-    let mut seen = 0;
     // Helm's templates are YAML only when rendered.
     let is_template = |path: &&String| path.contains("/templates/");
+
+    let mut seen = 0;
     for path in files("deploy").iter().chain(&files("dashboards")).filter(|path| !is_template(path)) {
         if path.ends_with(".yaml") || path.ends_with(".yml") {
             yaml(path);
             seen += 1;
         }
     }
+
     assert!(seen > 20, "{seen} files");
 }

@@ -56,6 +56,7 @@ const SPLIT_JOBS: [&str; 2] = ["split", "plain|plain-other"];
 fn build_split_jobs(targets: &[&str]) -> Vec<Value> {
     let exported = Value::from(export_jobs("split", targets)).to_string();
     let exported = exported.replace("\"5s\"", "\"1s\"").replace("\"30s\"", "\"3s\"");
+
     let [split, mut plain] = ["split", "plain"]
         .map(|name| serde_json::from_str::<Vec<Value>>(&exported.replace(JOB_OF_BOTH, name)).expect("JSON"));
     plain[1]["metric_relabel_configs"] = Value::Array(Vec::new());
@@ -84,6 +85,7 @@ fn query_labels(prometheus: &Prometheus, expr: &str) -> BTreeSet<BTreeMap<String
     let body = reply.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     let json: Value = serde_json::from_str(body).unwrap_or_else(|error| panic!("{error}: {reply}\n{expr}"));
     assert_eq!(json["status"], "success", "{expr}: {json}");
+
     let series = list(&json["data"]["result"]).iter().map(|series| {
         let labels = series["metric"].as_object().expect("labels").iter();
         labels.map(|(label, value)| (label.clone(), text(value).to_owned())).collect()
@@ -97,6 +99,7 @@ fn wait_for_results(prometheus: &Prometheus, job: &str, queries: &[(String, Stri
         let expr = if is_about_events(expr) { &format!("max_over_time(({expr})[5m:1s])") } else { expr };
         nodes.iter().any(|node| !query_labels(prometheus, &with_variables(expr, job, node)).is_empty())
     };
+
     let mut left = queries.to_vec();
     for _ in 0..60 {
         left.retain(|(_, expr)| !has_result(expr));
@@ -113,6 +116,7 @@ fn every_query_returns_series_from_a_real_cluster() {
     if !available(&server()) || !available("prometheus") {
         return;
     }
+
     let cluster = Cluster::of(3, 1)
         .conf("maxmemory 256mb")
         .conf("enable-debug-command yes")
@@ -120,12 +124,15 @@ fn every_query_returns_series_from_a_real_cluster() {
         .boot();
     for node in cluster.nodes() {
         // Each node owns a third of these keys and rejects the others.
-        (0..20).for_each(|key| drop(cluster.cli(node, &["SET", &format!("key:{key}"), "1"])));
+        for key in 0..20 {
+            cluster.cli(node, &["SET", &format!("key:{key}"), "1"]);
+        }
     }
     // This shard has no failover below. After one, Redis 7.0 does not know the lag of a group.
     fill_stream(&cluster, cluster.primary(2), "queue");
     let _application =
         Application::start(cluster.primary(2), &[&["SET", "a", "1"], &["GET", "a"], &["LPOP", "a"]]);
+
     let pair = [0, 1].map(|seed| {
         let seed = cluster.primary(seed);
         Exporter::with_file(&format!(
@@ -135,11 +142,12 @@ fn every_query_returns_series_from_a_real_cluster() {
     for exporter in &pair {
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
     }
+
     let [first, second] = pair.each_ref().map(|exporter| &*exporter.address);
     let targets = [(JOB_OF_BOTH, first), (JOB_OF_BOTH, second), (JOB_OF_ONE, first)];
     let prometheus = Prometheus::with_rules_and_jobs(&targets, RULES, &build_split_jobs(&[first, second]));
     await_that("all targets are up", || prometheus.is_one("min(up) and count(up) == 11"));
-    // Alerts about the exporter join these two.
+    // Alerts about the exporter join `up` and `rediscluster_up`.
     assert!(prometheus.is_one("absent(up{job='split-other'} and on (job, instance) rediscluster_up)"));
 
     let mut queries: Vec<_> = all_dashboards().iter().flat_map(super::file::Dashboard::queries).collect();
@@ -147,6 +155,7 @@ fn every_query_returns_series_from_a_real_cluster() {
     let in_trouble = |at: &str| NEED_FAULT.iter().any(|word| at.contains(word));
     let healthy_queries: Vec<_> = queries.iter().filter(|(at, _)| !in_trouble(at)).cloned().collect();
     assert!(healthy_queries.len() > 150, "only {} queries", healthy_queries.len());
+
     wait_for_results(&prometheus, JOB_OF_BOTH, &healthy_queries, cluster.nodes());
     for job in [JOB_OF_BOTH].iter().chain(&SPLIT_JOBS) {
         assert_same_series(&prometheus, job, &healthy_queries, cluster.replica(0));
@@ -160,12 +169,15 @@ fn every_query_returns_series_from_a_real_cluster() {
     pair[0]
         .until("the speed is known", |s| s.find("rediscluster_migration_remaining_seconds", &[]).is_some());
     scrapes.extend(record_scrapes(&pair[0], 1));
+
     wait_for_results(&prometheus, JOB_OF_BOTH, &queries, cluster.nodes());
     scrapes.extend(record_scrapes(&pair[0], 1));
+
     let fault_queries: Vec<_> = queries.iter().filter(|(at, _)| in_trouble(at)).cloned().collect();
     for job in SPLIT_JOBS {
         wait_for_results(&prometheus, job, &fault_queries, cluster.nodes());
     }
+
     drop(prometheus);
     super::scrape_intervals::assert_all_have_data(&scrapes, &queries, cluster.nodes());
 }
@@ -185,14 +197,18 @@ fn record_scrapes(exporter: &Exporter, count: usize) -> Vec<String> {
 
 /// Starts to move a slot from the third primary to the second, and stops half way.
 fn move_one_of_three_keys(cluster: &Cluster, exporter: &Exporter) {
-    let (source, target) = (cluster.primary(1), cluster.primary(2));
+    let source = cluster.primary(1);
+    let target = cluster.primary(2);
     for key in ["{c}1", "{c}2", "{c}3"] {
         assert_eq!(cluster.cli(source, &["SET", key, "1"]), "OK");
     }
+
     let slot = cluster.cli(source, &["CLUSTER", "KEYSLOT", "{c}1"]);
-    let (source_id, target_id) = (id(cluster, source), id(cluster, target));
+    let source_id = id(cluster, source);
+    let target_id = id(cluster, target);
     assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", &slot, "IMPORTING", &source_id]), "OK");
     assert_eq!(cluster.cli(source, &["CLUSTER", "SETSLOT", &slot, "MIGRATING", &target_id]), "OK");
+
     exporter
         .until("the keys are counted", |s| s.find("rediscluster_migration_keys_remaining", &[]) == Some(3.0));
     let (host, port) = target.rsplit_once(':').expect("host:port");

@@ -35,11 +35,9 @@ pub(super) fn assert_sums(query: &str, label: &str, input: &[Value], time: &str,
         json!({"labels": labels, "value": value})
     });
     let expr = format!("sum by ({label}) ({query})");
-    run_cases(
-        "15s",
-        input,
-        &[json!({"expr": expr, "eval_time": time, "exp_samples": Value::from_iter(samples)})],
-    );
+    let case = json!({"expr": expr, "eval_time": time, "exp_samples": Value::from_iter(samples)});
+
+    run_cases("15s", input, &[case]);
 }
 
 /// Checks the highest value of each query at a time, to three decimals. `None` is an empty result.
@@ -50,6 +48,7 @@ pub(super) fn assert_values(input: &[Value], time: &str, expected: &[(&str, Opti
         let sample = value.map(|value| json!({"labels": "{}", "value": (1000.0 * value).round()}));
         cases.push(json!({"expr": expr, "eval_time": time, "exp_samples": Value::from_iter(sample)}));
     }
+
     run_cases("15s", input, &cases);
 }
 
@@ -58,9 +57,11 @@ pub(super) fn run_cases(interval: &str, input: &[Value], cases: &[Value]) {
     if !available(&promtool) {
         return;
     }
+
     let tests = json!({"tests": [{"interval": interval, "input_series": input, "promql_expr_test": cases}]});
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, tests.to_string()).unwrap();
+
     let output = Command::new(promtool).args(["test", "rules"]).arg(file.path()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }

@@ -33,10 +33,13 @@ impl Dashboard {
 
     /// Panels that show data.
     pub(crate) fn data_panels(&self) -> Vec<Panel<'_>> {
-        self.all_panels().into_iter().filter(|panel| panel.panel_type() != "row").collect()
+        let mut panels = self.all_panels();
+        panels.retain(|panel| panel.panel_type() != "row");
+
+        assert!(!panels.is_empty(), "{} has no panels", self.name);
+        panels
     }
 
-    /// Template variables.
     pub(crate) fn variables(&self) -> &[Value] {
         list(&self.json["templating"]["list"])
     }
@@ -48,7 +51,6 @@ impl Dashboard {
         if variable == "job" || (variable.starts_with("redis_") && self.name == "fleet") { "=~" } else { "=" }
     }
 
-    /// Annotations.
     pub(crate) fn annotations(&self) -> &[Value] {
         list(&self.json["annotations"]["list"])
     }
@@ -63,6 +65,7 @@ impl Dashboard {
         let of_annotations = self.annotations().iter().map(|annotation| {
             (format!("{}: annotation {}", self.name, text(&annotation["name"])), text(&annotation["expr"]))
         });
+
         of_panels.chain(of_annotations).map(|(at, expr)| (at, expr.replace("$objective", "99.9"))).collect()
     }
 }
@@ -88,17 +91,14 @@ impl<'a> Panel<'a> {
         organize["options"]["renameByName"][format!("Value #{id}")].as_str().unwrap_or(id)
     }
 
-    /// `type`
     pub(crate) fn panel_type(self) -> &'a str {
         text(&self.json["type"])
     }
 
-    /// `title`
     pub(crate) fn title(self) -> &'a str {
         text(&self.json["title"])
     }
 
-    /// `description`
     pub(crate) fn description(self) -> &'a str {
         text(&self.json["description"])
     }
@@ -139,6 +139,7 @@ pub(crate) fn list(value: &Value) -> &[Value] {
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
+
 /// Path of a dashboard's file in the repository.
 pub(crate) fn path(name: &str) -> String {
     format!("dashboards/{name}.json")

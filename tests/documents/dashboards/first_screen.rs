@@ -23,6 +23,7 @@ fn assert_rows(location: &str, input: &[Value], rows: &[(&str, f64)]) {
 fn first_screen_has_verdict_problems_and_four_signals() {
     let cluster = all_dashboards().iter().find(|dashboard| dashboard.name == "cluster").unwrap();
     let open = list(&cluster.json["panels"]);
+
     for title in [
         "Verdict",
         "What is wrong, and what to do first",
@@ -34,6 +35,7 @@ fn first_screen_has_verdict_problems_and_four_signals() {
         let place = &open.iter().find(|panel| panel["title"] == title).expect(title)["gridPos"];
         assert!(place["y"].as_u64().unwrap() + place["h"].as_u64().unwrap() <= 20, "{title}");
     }
+
     assert!(open.iter().any(|panel| panel["title"] == "Nodes"));
 }
 
@@ -43,7 +45,8 @@ fn node_begins_with_its_share_of_the_four_signals() {
     let graphs = node
         .data_panels()
         .into_iter()
-        .filter(|it| it.panel_type() == "timeseries" && it.json["gridPos"]["y"].as_u64() <= Some(11));
+        .filter(|it| it.panel_type() == "timeseries" && it.json["gridPos"]["y"].as_u64().unwrap() <= 11);
+
     assert_eq!(
         Vec::from_iter(graphs.map(Panel::title)),
         ["Slots", "Replication lag", "Fragmentation in bytes", "Gossip messages"]
@@ -58,6 +61,7 @@ fn primary_shows_the_lag_of_its_own_replicas() {
         input.push(series("node_replication_lag_bytes", node, 70));
         input.push(series("node_replication_lag_limit_bytes", node, 50));
     }
+
     assert_sums(&find_query("node: Replication lag A"), "redis_node", &input, "0m", &[("a", 70.0)]);
     assert_sums(&find_query("node: Replication lag B"), "redis_node", &input, "0m", &[("a", 50.0)]);
 }
@@ -65,7 +69,7 @@ fn primary_shows_the_lag_of_its_own_replicas() {
 #[test]
 fn problem_is_one_row_and_loses_its_step_when_it_ends() {
     let mut input = Vec::new();
-    // It lasts from minute 0 to 5, and from minute 20 to 30.
+    // The problem lasts from minute 0 to 5, and from minute 20 to 30.
     for exporter in ["a", "b"] {
         let labels = format!(
             "instance={exporter:?},check='node_slow',severity='P2',headline='Slow for {exporter}.',first_step='Wait.'"
@@ -73,6 +77,7 @@ fn problem_is_one_row_and_loses_its_step_when_it_ends() {
         input.push(series("problem_start_timestamp_seconds", &labels, "1x20 stale _x58 1200x40 stale"));
         input.push(series("view_rank", &format!("instance={exporter:?}"), "6x400"));
     }
+
     for (at, time, severity, step, value) in
         [(PROBLEMS, "25m", "P2", "Wait.", 1_200_000.0), (ENDED_PROBLEMS, "50m", "was P2", "", 1_800_000.0)]
     {
@@ -195,7 +200,9 @@ fn fragmented_node_has_no_ratio_from_when_it_was_empty() {
         ("node_memory_fragmentation_limit_bytes", "1e8x240"),
     ];
     let input = values.map(|(metric, values)| series(metric, "redis_node='n'", values));
+
     assert_sums(&find_query("cluster: Fragmentation ratio A"), "redis_node", &input, "1h", &[("n", 2.0)]);
+
     for (time, ratio) in [("0m", 0.0), ("1h", 2.0)] {
         let worst = [
             "cluster: Worst fragmentation A",
@@ -213,6 +220,7 @@ fn worst_lag_includes_a_replica_that_does_not_reply() {
         input.push(series("node_replication_lag_seconds", node, lag));
         input.push(series("node_replication_lag_estimated", node, is_estimated));
     }
+
     assert_rows("cluster: Worst lag A", &input, &[("", 90.0)]);
 }
 
@@ -226,6 +234,7 @@ fn timeline_has_a_row_only_for_a_broken_link() {
             series("node_replication_sync_in_progress", node, 0),
         ]);
     }
+
     assert_sums(&find_query("cluster: Replication links B"), "redis_node", &input, "0m", &[("b", 0.0)]);
 }
 
@@ -233,6 +242,7 @@ fn timeline_has_a_row_only_for_a_broken_link() {
 fn unknown_share_of_failing_commands_sorts_above_any_other() {
     let failing = "fleet: Clusters, worst first Failing";
     assert_rows(failing, &[series("up", "", 0.0)], &[("", 2.0)]);
+
     let share = series("impact_commands_ratio", r#"effect="commands_fail""#, 0.25);
     assert_rows(failing, &[series("up", "", 1.0), series("view_rank", "", 6), share], &[("", 0.25)]);
 }
@@ -242,7 +252,9 @@ fn exporters_down_leaves_out_the_targets_of_other_programs() {
     let target = |job: &str, host: &str, value: &str| json!({"series": format!("up{{job={job:?},instance={host:?}}}"), "values": value});
     let mut input =
         vec![series("up", r#"instance="a""#, 1.0), target("j", "a", "1"), target("node", "b", "0")];
+
     assert_rows("fleet: Exporters down A", &input, &[("", 0.0)]);
+
     input.push(target("j", "c", "0"));
     assert_rows("fleet: Exporters down A", &input, &[("", 1.0)]);
 }
@@ -267,6 +279,7 @@ fn check_is_unknown_only_if_no_exporter_knows_its_result() {
 fn share_of_the_slots_stands_in_for_an_unknown_share_of_the_requests() {
     let share = |metric| series(metric, "effect='commands_fail'", 0.25);
     let input = [series("view_rank", "", 6), share("impact_slots_ratio"), share("impact_commands_ratio")];
+
     assert_rows("cluster: Commands failing C", &input[..2], &[("", 0.25)]);
     assert_rows("fleet: Clusters, worst first Failing", &input[..2], &[("", 0.25)]);
     assert_rows("cluster: Commands failing C", &input, &[]);

@@ -19,7 +19,9 @@ fn read_defaults(panel: Panel<'_>) -> &Value {
 #[test]
 fn every_kind_of_panel_has_a_test() {
     for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
-        let (at, kind) = (panel.location(), panel.panel_type());
+        let at = panel.location();
+        let kind = panel.panel_type();
+
         assert!(["state-timeline", "timeseries", "stat", "table"].contains(&kind), "{at}");
         assert_eq!(panel.json["transformations"].is_array(), kind == "table", "{at}");
     }
@@ -30,12 +32,15 @@ fn every_kind_of_panel_has_a_test() {
 #[test]
 fn timelines_show_their_mapped_states() {
     for panel in find_panels("state-timeline") {
-        let (at, defaults) = (panel.location(), read_defaults(panel));
-        assert_eq!(defaults["color"]["mode"], "fixed", "{at}");
+        let at = panel.location();
+        let defaults = read_defaults(panel);
         let states = defaults["mappings"][0]["options"].as_object().unwrap();
+
+        assert_eq!(defaults["color"]["mode"], "fixed", "{at}");
         assert!(states.values().all(|state| state["color"].is_string()), "{at}");
         assert!(states.values().any(|state| state["text"] == "unknown"), "{at}");
-        assert!(defaults["noValue"].is_null() && panel.json["options"]["perPage"].is_u64(), "{at}");
+        assert!(defaults["noValue"].is_null(), "{at}");
+        assert!(panel.json["options"]["perPage"].is_u64(), "{at}");
     }
 }
 
@@ -43,15 +48,17 @@ fn timelines_show_their_mapped_states() {
 #[test]
 fn legends_have_values_and_the_worst_series_first() {
     for panel in find_panels("timeseries") {
-        let (at, legend) = (panel.location(), &panel.json["options"]["legend"]);
-        assert!(legend["showLegend"] == true && legend["displayMode"] == "table", "{at}");
+        let at = panel.location();
+        let legend = &panel.json["options"]["legend"];
         let title = if legend["sortDesc"] == true { "Max" } else { "Min" };
-        assert!(
-            legend["sortBy"] == title && list(&legend["calcs"]) == ["last", &title.to_lowercase()],
-            "{at}"
-        );
+
+        assert_eq!(legend["showLegend"], true, "{at}");
+        assert_eq!(legend["displayMode"], "table", "{at}");
+        assert_eq!(legend["sortBy"], title, "{at}");
+        assert_eq!(list(&legend["calcs"]), ["last", &title.to_lowercase()], "{at}");
+
         // `VizLayout.tsx` gives a legend 35 % of the height. That is three series here.
-        assert!(panel.json["gridPos"]["h"].as_u64() >= Some(9), "{at}");
+        assert!(panel.json["gridPos"]["h"].as_u64().is_some_and(|height| height >= 9), "{at}");
     }
 }
 
@@ -59,9 +66,12 @@ fn legends_have_values_and_the_worst_series_first() {
 #[test]
 fn graphs_show_gaps_and_no_sums_of_peaks() {
     for panel in find_panels("timeseries") {
-        let (at, defaults) = (panel.location(), read_defaults(panel));
+        let at = panel.location();
+        let defaults = read_defaults(panel);
         let custom = &defaults["custom"];
-        assert!(text(&defaults["noValue"]).contains("known") && custom["spanNulls"] == false, "{at}");
+
+        assert!(text(&defaults["noValue"]).contains("known"), "{at}");
+        assert_eq!(custom["spanNulls"], false, "{at}");
         assert!(custom["drawStyle"] == "bars" || custom["stacking"].is_null(), "{at}");
     }
 }
@@ -74,8 +84,11 @@ fn tiles_without_a_current_value_are_unknown() {
         let at = panel.location();
         let mut mappings = list(&read_defaults(panel)["mappings"]).iter().map(|mapping| &mapping["options"]);
         let null = &mappings.find(|options| options["match"] == "null").expect(&at)["result"];
-        assert!(null["text"] == "unknown" && null["color"] == "purple", "{at}");
+
+        assert_eq!(null["text"], "unknown", "{at}");
+        assert_eq!(null["color"], "purple", "{at}");
         assert!(panel.targets().iter().all(|target| target["instant"] == true), "{at}");
+
         let is_never_empty = text(&panel.targets()[0]["expr"]).contains("vector(");
         assert!(panel.json["options"]["textMode"] != "name" || is_never_empty, "{at}");
     }
@@ -86,21 +99,28 @@ fn tiles_without_a_current_value_are_unknown() {
 #[test]
 fn tables_refer_to_columns_that_exist() {
     for panel in find_panels("table") {
-        let (at, has_several) = (panel.location(), panel.targets().len() > 1);
+        let at = panel.location();
+        let has_several = panel.targets().len() > 1;
+
         let steps = list(&panel.json["transformations"]);
         let ids: Vec<_> = steps.iter().map(|step| text(&step["id"])).collect();
         let expected: &[&str] =
             if has_several { &["sortBy", "merge", "organize"] } else { &["sortBy", "organize"] };
         assert_eq!(ids, expected, "{at}");
+
         let options = &steps.last().unwrap()["options"];
         let names = options["renameByName"].as_object().unwrap();
         assert!(options["indexByName"].as_object().unwrap().keys().eq(names.keys()), "{at}");
+
         for target in panel.targets() {
-            assert!(target["format"] == "table" && target["instant"] == true, "{at}");
+            assert_eq!(target["format"], "table", "{at}");
+            assert_eq!(target["instant"], true, "{at}");
+
             let value =
                 if has_several { format!("Value #{}", text(&target["refId"])) } else { "Value".into() };
             assert_ne!(names.contains_key(&value), options["excludeByName"][&value] == true, "{at}: {value}");
         }
+
         let sorted = list(&panel.json["options"]["sortBy"]).iter().map(|by| &by["displayName"]);
         let overridden =
             list(&panel.json["fieldConfig"]["overrides"]).iter().map(|it| &it["matcher"]["options"]);
@@ -117,6 +137,7 @@ fn labels_in_tables_are_not_formatted_as_numbers() {
         let names = &list(&panel.json["transformations"]).last().unwrap()["options"]["renameByName"];
         let labels = names.as_object().unwrap().keys().filter(|name| !name.starts_with("Value"));
         let texts = panel.overrides().filter(|(id, value)| *id == "unit" && *value == "string");
+
         assert_eq!(labels.count(), texts.count(), "{}", panel.location());
     }
 }
@@ -127,6 +148,7 @@ fn labels_in_tables_are_not_formatted_as_numbers() {
 fn annotations_cover_their_step() {
     for annotation in all_dashboards().iter().flat_map(Dashboard::annotations) {
         let expr = text(&annotation["expr"]);
-        assert!(annotation["step"] == "1m" && expr.contains("[$__interval]"), "{expr}");
+        assert_eq!(annotation["step"], "1m", "{expr}");
+        assert!(expr.contains("[$__interval]"), "{expr}");
     }
 }

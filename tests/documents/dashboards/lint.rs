@@ -74,20 +74,25 @@ pub(crate) fn problems(dashboard: &Dashboard) -> Vec<String> {
     check_head(dashboard, &mut problems);
     check_variables(dashboard, &mut problems);
     check_links(dashboard, &mut problems);
+
     for annotation in dashboard.annotations() {
         let at = format!("{}: annotation {}", dashboard.name, text(&annotation["name"]));
         problems.require(annotation["datasource"] == data_source(), &at, "wrong data source");
         problems.require(annotation["enable"] == true, &at, "is disabled");
     }
+
     for one in dashboard.data_panels() {
         check_panel(one, &mut problems);
     }
     check_positions(dashboard, &mut problems);
+
     problems.0
 }
 
 fn check_head(dashboard: &Dashboard, problems: &mut Problems) {
-    let (json, name) = (&dashboard.json, dashboard.name);
+    let json = &dashboard.json;
+    let name = dashboard.name;
+
     problems.require(json["uid"] == format!("rediscluster-{name}"), name, "uid");
     problems.require(json["id"].is_null(), name, "id must be null: it is valid in one Grafana only");
     problems.require(matches!(json["schemaVersion"].as_u64(), Some(39..=41)), name, "schemaVersion");
@@ -101,10 +106,12 @@ fn check_head(dashboard: &Dashboard, problems: &mut Problems) {
 fn check_variables(dashboard: &Dashboard, problems: &mut Problems) {
     let name = dashboard.name;
     let of_kind = |kind: &str| dashboard.variables().iter().filter(|v| v["type"] == kind).collect::<Vec<_>>();
+
     let sources = of_kind("datasource");
     let source = [json!("datasource"), json!("Data source"), json!("prometheus")];
     let found: Vec<_> = sources.iter().map(|v| [&v["name"], &v["label"], &v["query"]]).collect();
     problems.require(found == [source.each_ref()], name, "one variable `datasource` for Prometheus");
+
     let queries = of_kind("query");
     let matcher = format!("redis_cluster{}\"$redis_cluster\"", dashboard.operator("redis_cluster"));
     let wanted = VARIABLES.iter().filter(|(v, _)| *v != "redis_node" || name == "node");
@@ -114,11 +121,13 @@ fn check_variables(dashboard: &Dashboard, problems: &mut Problems) {
     }
     let found = queries.iter().map(|v| (text(&v["name"]), text(&v["query"]["query"]).to_owned()));
     problems.require(found.eq(wanted), name, "variables");
+
     for variable in queries {
         let at = format!("{name}: ${}", text(&variable["name"]));
         problems.require(variable["datasource"] == data_source(), &at, "wrong data source");
         problems.require(variable["refresh"] == 2, &at, "is not updated when the time range changes");
         problems.require(variable["definition"] == variable["query"]["query"], &at, "definition");
+
         let many = dashboard.operator(text(&variable["name"])) == "=~";
         problems.require(variable["multi"] == many && variable["includeAll"] == many, &at, "multi");
         let all = match text(&variable["name"]) {
@@ -163,24 +172,29 @@ fn check_panel(panel: Panel<'_>, problems: &mut Problems) {
     let at = &panel.location();
     problems.require(!panel.title().is_empty(), at, "title");
     problems.require(panel.json["datasource"] == data_source(), at, "wrong data source");
+
     let units = panel.options("unit");
     problems.require(!units.is_empty(), at, "unit");
     for unit in units.into_iter().map(text) {
         problems.require(UNITS.contains(&unit), at, &format!("unit {unit}"));
     }
+
     problems.require(!panel.targets().is_empty(), at, "no query");
     let mut ids = BTreeSet::new();
     for target in panel.targets() {
-        problems.require(ids.insert(text(&target["refId"])), at, "refId twice");
+        let is_new = ids.insert(text(&target["refId"]));
+        problems.require(is_new, at, "refId twice");
         problems.require(target["datasource"] == data_source(), at, "wrong data source of a query");
         problems.require(!text(&target["expr"]).is_empty(), at, "a query without expression");
     }
+
     for link in list(&panel.json["links"]) {
         let code = text(&link["title"]).strip_prefix("Runbook: ").unwrap_or_default();
         problems.require(CHECKS.iter().any(|check| check.code == code), at, &format!("no check {code}"));
         let url = format!("${{exporter}}/runbooks/{code}");
         problems.require(link["url"] == url, at, &format!("link of {code}"));
     }
+
     let column_links = panel.overrides().filter(|(id, _)| *id == "links").flat_map(|(_, value)| list(value));
     for url in column_links.map(|link| text(&link["url"])) {
         let inside = url.starts_with("/d/rediscluster-cluster?") || url.starts_with("/d/rediscluster-node?");
@@ -193,23 +207,31 @@ fn check_panel(panel: Panel<'_>, problems: &mut Problems) {
 /// Checks that ids are unique, and that panels neither overlap nor exceed the width. The panels of a closed row have
 /// the positions that they take when only this row is opened.
 fn check_positions(dashboard: &Dashboard, problems: &mut Problems) {
-    let (mut ids, mut taken) = (BTreeSet::new(), BTreeSet::new());
+    let mut ids = BTreeSet::new();
+    let mut taken = BTreeSet::new();
     let mut without_content = None;
+
     for panel in dashboard.all_panels() {
         let at = &panel.location();
-        problems.require(ids.insert(panel.json["id"].as_u64()), at, "id twice");
+        let is_new = ids.insert(panel.json["id"].as_u64());
+        problems.require(is_new, at, "id twice");
+
         if panel.panel_type() == "row"
             && let Some(closed) = without_content.take()
         {
             taken = closed;
         }
+
         let [x, y, w, h] =
             ["x", "y", "w", "h"].map(|key| panel.json["gridPos"][key].as_u64().unwrap_or(u64::MAX / 2));
         problems.require(w > 0 && h > 0 && x.saturating_add(w) <= 24, at, "wrong position");
+
         let cells =
             (x..x.saturating_add(w).min(24)).flat_map(|x| (y..(y + h).min(y + 99)).map(move |y| (x, y)));
-        let overlaps = cells.filter(|cell| !taken.insert(*cell)).count() > 0;
-        problems.require(!overlaps, at, "overlaps another panel");
+        let cells = BTreeSet::from_iter(cells);
+        problems.require(taken.is_disjoint(&cells), at, "overlaps another panel");
+        taken.extend(cells);
+
         if panel.json["collapsed"] == true {
             without_content = Some(taken.clone());
         }

@@ -35,7 +35,6 @@ struct KnownMetric {
 pub(crate) struct Catalogue(BTreeMap<String, KnownMetric>);
 
 impl Catalogue {
-    /// Collects all metrics.
     pub(crate) fn new() -> Self {
         let labels = |labels: &[&str]| labels.iter().map(|label| (*label).to_owned()).collect();
         let rows = metrics::all_metrics().map(|row| {
@@ -44,8 +43,10 @@ impl Catalogue {
                 KnownMetric { labels: labels(&row.labels()), is_counter: row.kind == MetricKind::Counter },
             )
         });
+
         let of_prometheus = PROMETHEUS_METRICS
             .map(|(name, with)| (name.to_owned(), KnownMetric { labels: labels(with), is_counter: false }));
+
         let own =
             ExporterMetrics::new(["c".into()], MonotonicTime::default()).encode(None, WallClock::default());
         let own = own.lines().filter(|line| !line.starts_with('#')).map(|line| {
@@ -54,6 +55,7 @@ impl Catalogue {
             let labels = labels.split(',').filter_map(|pair| Some(pair.split_once('=')?.0.to_owned()));
             (name.to_owned(), KnownMetric { labels: labels.collect(), is_counter: name.ends_with("_total") })
         });
+
         Self(rows.chain(of_prometheus).chain(own).collect())
     }
 
@@ -80,11 +82,11 @@ impl Catalogue {
             .filter(|selector| !is_guard_of_rate(selector, query))
             .flat_map(|selector| self.check_selector(selector, dashboard, is_difference))
             .collect();
-        let labels: BTreeSet<&str> = self.0.values().flat_map(|known| &known.labels).map(|l| &**l).collect();
-        let unknown = query
-            .labels
-            .iter()
-            .filter(|word| !labels.contains(&***word) && !QUERY_LABELS.contains(&&***word));
+
+        let labels: BTreeSet<&str> =
+            self.0.values().flat_map(|known| &known.labels).map(String::as_str).collect();
+        let words = query.labels.iter().map(String::as_str);
+        let unknown = words.filter(|word| !labels.contains(word) && !QUERY_LABELS.contains(word));
         wrong.extend(unknown.map(|word| format!("neither a label nor a metric with its matchers: {word}")));
         wrong
     }
@@ -93,6 +95,7 @@ impl Catalogue {
         let name = &selector.metric;
         let Some(known) = self.0.get(name) else { return vec![format!("no metric {name}")] };
         let has = |label: &str| known.labels.iter().any(|known| known == label);
+
         let mut wanted = Vec::new();
         let is_about_replicas = selector
             .matchers
@@ -101,13 +104,14 @@ impl Catalogue {
         if name != "ALERTS" {
             wanted.push("job");
         }
-        // That function finds the jobs of exporters, also if they are down and no cluster can be selected.
+        // `present_over_time` finds the jobs of exporters, also if they are down and no cluster can be selected.
         if has("redis_cluster") && selector.function != "present_over_time" {
             wanted.push("redis_cluster");
         }
         if dashboard.name == "node" && has("redis_node") && !is_about_replicas {
             wanted.push("redis_node");
         }
+
         let mut wrong = Vec::new();
         for label in wanted {
             let operator = dashboard.operator(label);
@@ -116,19 +120,22 @@ impl Catalogue {
                 wrong.push(format!("{name} without the matcher {label}{operator}\"${label}\""));
             }
         }
+
         for (label, operator, value) in &selector.matchers {
             if label != "job" && !has(label) {
                 wrong.push(format!("{name} has no label {label}"));
             }
-            let codes = value.split('|').filter(|_| label == "check");
-            for code in codes.filter(|code| !CHECKS.iter().any(|check| check.code == *code)) {
-                wrong.push(format!("no check {code}"));
+            if label == "check" {
+                for code in value.split('|').filter(|code| !CHECKS.iter().any(|check| check.code == *code)) {
+                    wrong.push(format!("no check {code}"));
+                }
             }
             if label == "severity" && (operator != "=" || !Severity::ALL.iter().any(|s| s.as_str() == value))
             {
                 wrong.push(format!("no severity {value}"));
             }
         }
+
         let function = &*selector.function;
         if !is_difference && known.is_counter != ["rate", "irate", "increase"].contains(&function) {
             wrong.push(format!("{name} in {function}()"));
@@ -147,7 +154,7 @@ impl Catalogue {
     }
 }
 
-/// Whether it is the second selector in `irate(x[3m]) and x`, which only tests that the series exists.
+/// Whether a selector is the second one in `irate(x[3m]) and x`, which only tests that the series exists.
 fn is_guard_of_rate(selector: &Selector, query: &Query) -> bool {
     let mut rates = query.selectors.iter().filter(|other| other.function == "irate");
     selector.range.is_none()
@@ -182,11 +189,12 @@ pub(crate) struct Limit {
 }
 
 impl Limit {
-    /// All of them by key. `config.example.yaml` names the checks that use each.
+    /// All limits by key. `config.example.yaml` names the checks that use each.
     pub(crate) fn all() -> BTreeMap<String, Self> {
         let Ok(Value::Object(defaults)) = serde_json::to_value(Limits::default()) else {
             panic!("limits are a map")
         };
+
         let keys = config_keys().into_iter().filter_map(|key| {
             let name = key.path.strip_prefix("defaults.limits.")?;
             let value = defaults.get(name)?.as_f64()?;
@@ -204,14 +212,17 @@ impl Limit {
 /// colour must be that of a check whose runbook is linked, or of a severity that the description names. Each named limit
 /// must be a threshold or part of a query.
 pub(crate) fn threshold_problems(panel: Panel<'_>, limits: &BTreeMap<String, Limit>) -> Vec<String> {
-    let (at, description) = (panel.location(), panel.description());
+    let at = panel.location();
+    let description = panel.description();
     let steps: Vec<&Value> =
         panel.options("thresholds").into_iter().flat_map(|thresholds| list(&thresholds["steps"])).collect();
+
     let linked =
         CHECKS.iter().filter(|check| panel.checks().contains(&check.code)).map(|check| check.severity);
     let named_severities =
         Severity::ALL.into_iter().filter(|severity| description.contains(severity.as_str()));
     let colors: Vec<&str> = linked.chain(named_severities).map(color).collect();
+
     let words = description.split('`').skip(1).step_by(2);
     let named: BTreeMap<&str, &Limit> = words.filter_map(|key| Some((key, limits.get(key)?))).collect();
 
@@ -223,6 +234,7 @@ pub(crate) fn threshold_problems(panel: Panel<'_>, limits: &BTreeMap<String, Lim
     for shown in shown.filter(|hue| !NEUTRAL_COLORS.contains(hue) && !colors.contains(hue)) {
         wrong.push(format!("{at}: {shown} is not the colour of a linked check"));
     }
+
     for step in &steps {
         let shown = color_name(step);
         let Some(value) = step["value"].as_f64() else { continue };
@@ -235,9 +247,11 @@ pub(crate) fn threshold_problems(panel: Panel<'_>, limits: &BTreeMap<String, Lim
             wrong.push(format!("{at}: {value} in {shown} is not a limit that the description names"));
         }
     }
+
     for (key, limit) in named.into_iter().map(|(key, limit)| (key, limit.value)) {
         let drawn = steps.iter().any(|step| step["value"].as_f64() == Some(limit));
-        if !drawn && !panel.targets().iter().any(|it| text(&it["expr"]).contains(&format!("key={key:?}"))) {
+        let queried = panel.targets().iter().any(|it| text(&it["expr"]).contains(&format!("key={key:?}")));
+        if !drawn && !queried {
             wrong.push(format!("{at}: names {key} ({limit}) but has no threshold and no query with it"));
         }
     }

@@ -78,6 +78,7 @@ fn requests_have_their_usual_rate_a_minute_after_a_burst() {
                 cases.push(expect_result(&at, &format!("round({query}) == 150"), 365, true));
             }
         }
+        assert!(!cases.is_empty());
 
         let usual = 150 * scrape;
         let input = build_input(&format!("0+{usual}x{} 400000+{usual}x100", 300 / scrape - 1));

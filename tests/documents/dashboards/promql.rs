@@ -33,8 +33,13 @@ impl Query {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let mut reader =
             Parser { rest: text, query: Self::default(), calls: Vec::new(), pending_aggregation: None };
-        while reader.parse_token()? {}
-        Ok(reader.query)
+
+        loop {
+            let has_more = reader.parse_token()?;
+            if !has_more {
+                return Ok(reader.query);
+            }
+        }
     }
 }
 
@@ -52,6 +57,7 @@ impl<'a> Parser<'a> {
     fn parse_token(&mut self) -> Result<bool, String> {
         self.rest = self.rest.trim_start();
         let Some(first) = self.rest.chars().next() else { return Ok(false) };
+
         if first.is_ascii_alphabetic() || first == '_' {
             let word = self.take_while(|c| c.is_ascii_alphanumeric() || c == '_' || c == ':');
             self.parse_word(word)?;
@@ -81,6 +87,7 @@ impl<'a> Parser<'a> {
             let function = self.calls.last().copied().unwrap_or_default().to_owned();
             let aggregation = self.calls.iter().rev().find_map(|call| aggregation(call));
             let range = if self.rest.starts_with('[') { Some(self.parse_range()?) } else { None };
+
             let metric = word.to_owned();
             self.query.selectors.push(Selector { metric, matchers, range, function, aggregation });
         } else if word == "offset" {
@@ -93,6 +100,7 @@ impl<'a> Parser<'a> {
             self.query.labels.extend(labels.map(str::to_owned));
             self.rest = rest;
         } else if KEYWORDS.contains(&word) {
+            // A keyword is neither a function nor a label.
         } else if next == Some('(') {
             self.rest = self.rest.trim_start().strip_prefix('(').unwrap_or_default();
             self.calls.push(word);
@@ -113,6 +121,7 @@ impl<'a> Parser<'a> {
                 self.rest = rest;
                 return Ok(matchers);
             }
+
             let label = self.take_while(|c| c.is_ascii_alphanumeric() || c == '_').to_owned();
             let operator = self.take_while(|c| "=~!".contains(c)).to_owned();
             matchers.push((label, operator, self.parse_string()?));
@@ -153,6 +162,7 @@ fn parses_selectors_and_labels() {
     let read = Query::parse(
         r#"sum by (a) (rate(m_total{x=~"$x|{", y!="1"}[5m])) / on (b) (n{} > 0.5) or min_over_time(q{}[$r:1m])"#,
     );
+
     let matcher = |label: &str, operator: &str, value: &str| (label.into(), operator.into(), value.into());
     let selector = |metric: &str, function: &str, range: Option<&str>| Selector {
         metric: metric.to_owned(),
@@ -171,8 +181,10 @@ fn parses_selectors_and_labels() {
         labels: vec!["a".into(), "b".into()],
     };
     assert_eq!(read, Ok(expected));
+
     assert!(Query::parse("a{b=c}").is_err());
     assert!(Query::parse("a)").is_err());
+
     let nested = Query::parse("sum(max by (a, b) (m{}) + n{})").expect("a query");
     assert_eq!(
         nested.selectors.iter().map(|s| s.aggregation).collect::<Vec<_>>(),

@@ -24,11 +24,13 @@ fn provisioned_path_contains_the_dashboards() {
         .iter()
         .filter_map(|volume| text(volume).trim_end_matches(":ro").split_once(':'))
         .collect();
+
     let inside = text(&provider["options"]["path"]);
     let mounted = mounts.iter().find(|(_, to)| *to == inside).expect("the path of the provider is mounted").0;
     let outside = absolute("deploy/grafana").join(mounted).canonicalize().expect("the mounted directory");
     assert_eq!(outside, absolute("dashboards").canonicalize().expect("the dashboards"));
     assert!(mounts.contains(&("./provisioning", "/etc/grafana/provisioning")));
+
     assert!(absolute(&path("fleet")).exists());
     let home = text(&compose["environment"]["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]);
     assert_eq!(home, format!("{inside}/fleet.json"));
@@ -38,8 +40,10 @@ fn provisioned_path_contains_the_dashboards() {
 fn data_source_has_the_scrape_interval_of_prometheus() {
     let source = &yaml("deploy/grafana/provisioning/datasources/prometheus.yml")["datasources"][0];
     let scrape = &yaml("deploy/prometheus/one.yml")["scrape_configs"][0]["scrape_interval"];
+
     assert_eq!(&source["jsonData"]["timeInterval"], scrape);
-    assert_eq!((text(&source["type"]), text(&source["access"])), ("prometheus", "proxy"));
+    assert_eq!(text(&source["type"]), "prometheus");
+    assert_eq!(text(&source["access"]), "proxy");
 }
 
 /// Grafana does not start with two default data sources, and overwrites a data source of the same name.
@@ -47,5 +51,7 @@ fn data_source_has_the_scrape_interval_of_prometheus() {
 fn manual_copies_no_data_source_into_a_running_grafana() {
     let manual = fs::read_to_string(absolute("docs/prometheus.md")).unwrap();
     let links: Vec<_> = manual.split("(../deploy/grafana").skip(1).collect();
-    assert!(!links.is_empty() && links.iter().all(|rest| rest.starts_with("/provisioning/dashboards")));
+
+    assert!(!links.is_empty());
+    assert!(links.iter().all(|rest| rest.starts_with("/provisioning/dashboards")));
 }

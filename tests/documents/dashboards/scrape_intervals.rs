@@ -28,34 +28,41 @@ fn list_documented_queries() -> Vec<String> {
         for block in text.split("```promql\n").skip(1) {
             queries.extend(block.split("```").next().unwrap().split("\n\n").map(str::to_owned));
         }
+
         let rates = text.split('`').filter(|code| code.starts_with("rate(rediscluster_"));
         queries.extend(rates.map(|code| format!("max by (redis_cluster) ({code})")));
     }
+
     assert!(queries.len() > 10, "{queries:#?}");
     queries
 }
 
 /// The series of a pair of exporters, and those of a single exporter for an equal cluster `alone`.
 fn build_input(scrapes: &[String], per_minute: usize) -> Vec<Value> {
-    let (mut values, others) = (BTreeMap::new(), OTHER_SERIES.replace("CLUSTER", CLUSTER));
+    let others = OTHER_SERIES.replace("CLUSTER", CLUSTER);
+    let mut values = BTreeMap::new();
     for (minute, scrape) in scrapes.iter().enumerate() {
         for line in scrape.lines().chain(others.lines()).filter(|line| !line.starts_with('#')) {
             let (name, value) = line.rsplit_once(' ').unwrap();
             values.entry(name).or_insert_with(|| vec!["stale"; scrapes.len()])[minute] = value;
         }
     }
+
     let mut input = Vec::new();
     for (name, values) in values {
         let values = values.iter().flat_map(|value| vec![value; per_minute]).join(" ");
         let (metric, labels) = name.split_once('{').unwrap_or((name, "}"));
-        for (instance, cluster) in
-            [("a", CLUSTER), ("b", CLUSTER), ("c", "alone")].into_iter().skip((metric == "ALERTS").into())
-        {
+
+        // Prometheus has one alert for both exporters of a pair.
+        let exporters = [("a", CLUSTER), ("b", CLUSTER), ("c", "alone")];
+        let exporters = if metric == "ALERTS" { &exporters[1..] } else { &exporters[..] };
+        for (instance, cluster) in exporters {
             let labels =
                 labels.replace(&format!("redis_cluster={CLUSTER:?}"), &format!("redis_cluster={cluster:?}"));
             input.push(json!({ "series": format!("{metric}{{job='redis-cluster',instance='{instance}',{labels}"), "values": values }));
         }
     }
+
     input.push(json!({ "series": "up{job='redis-cluster',instance='a'}", "values": "1x100" }));
     input
 }
@@ -82,15 +89,18 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
         let is_brief =
             needs_requests || is_about_events(query) || at.contains("stalls B") || at.contains("Time left");
         let query = if is_brief { &format!("max_over_time(({query})[5m:15s])") } else { query };
+
         let of_any_node =
             nodes.iter().map(|node| format!("group({})", fill_in(query, node))).dedup().join(" or ");
         conditions.push(format!("# {at}\n{of_any_node}"));
     }
+
     for query in list_documented_queries() {
         // The pair and the single exporter give the same sum.
         let all = query.replace("topk(5,", "topk(100,");
         conditions.push(format!("group(stddev(sum by (redis_cluster) ({all})) < 0.001)"));
     }
+
     let mut cases = Vec::new();
     for (condition, time) in conditions.iter().cartesian_product(["5m1s", "5m44s"]) {
         // promtool allows 10000 samples, and counts a constant once for each step.
@@ -99,6 +109,7 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
             json!({ "expr": expr, "eval_time": time, "exp_samples": [{ "labels": "{}", "value": 1 }] }),
         );
     }
+
     for seconds in [5, 30, 60] {
         run_cases(&format!("{seconds}s"), &build_input(scrapes, 60 / seconds), &cases);
     }
@@ -109,6 +120,7 @@ fn documented_availability_has_the_whole_outage_that_only_one_exporter_has_seen(
     const STEP: u64 = 16384 * 15;
     let query =
         list_documented_queries().into_iter().find(|it| it.starts_with("# The availability")).unwrap();
+
     // No slot is served for 6 of 60 minutes, and the second exporter is down for that time.
     let input = [
         series("slots_observed_seconds_total", "instance='a'", format!("0+{STEP}x240")),
@@ -116,5 +128,6 @@ fn documented_availability_has_the_whole_outage_that_only_one_exporter_has_seen(
         series("slots_observed_seconds_total", "instance='b'", format!("0+{STEP}x199 _x25 0+{STEP}x15")),
         series("slots_unserved_seconds_total", "instance='b'", "0x199 _x25 0x15"),
     ];
+
     assert_sums(&format!("round(100 * ({query}))"), "", &input, "1h", &[("", 90.0)]);
 }

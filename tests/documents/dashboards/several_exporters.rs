@@ -29,6 +29,7 @@ fn exporter(name: &str, reachable: u32, covered: Option<u32>) -> Vec<Value> {
     let finding = format!("{check},redis_node='n',position='01'");
     let is_blind = reachable == 0 && covered.is_none();
     let rank = if covered == Some(0) { 0.5 } else { reachable.into() };
+
     let mut values = vec![
         ("up", "", reachable.min(1)),
         ("quorum_size", "", 2),
@@ -37,13 +38,20 @@ fn exporter(name: &str, reachable: u32, covered: Option<u32>) -> Vec<Value> {
         ("node_replication_lag_bytes", "redis_node='n'", if is_complete { 0 } else { 900 }),
         ("verdict", "", if is_complete { 0 } else { 4 + u32::from(is_blind) }),
     ];
-    values.extend((!is_blind).then_some(("nodes_down", "", 6 - reachable)));
-    values.extend((reachable > 0).then_some(("voting_primaries_reachable", "", reachable / 2)));
-    values.extend(covered.map(|slots| ("slots_covered", "", slots)));
+    if !is_blind {
+        values.push(("nodes_down", "", 6 - reachable));
+    }
+    if reachable > 0 {
+        values.push(("voting_primaries_reachable", "", reachable / 2));
+    }
+    if let Some(slots) = covered {
+        values.push(("slots_covered", "", slots));
+    }
     if !is_complete {
         values.extend([("finding", &*finding, 1), ("problem_start_timestamp_seconds", &*finding, 1)]);
         values.push(("node_finding_start_timestamp_seconds", &*finding, 1));
     }
+
     let labelled = values.iter().map(|(metric, labels, value)| {
         series(metric, &format!("instance={name:?},{labels}"), format!("{value}x240"))
     });
@@ -73,6 +81,7 @@ fn healthy_cluster_is_healthy_next_to_an_exporter_that_sees_less() {
     {
         let input = [exporter("a", 6, Some(16384)), other].concat();
         assert_state(&input, 0.0, Some(0.0), Some(0.0));
+
         let expected = [
             ("cluster: Spare votes A", Some(1.0)),
             ("cluster: Node availability A", Some(1.0)),
@@ -100,6 +109,7 @@ fn outage_is_shown_next_to_a_blind_or_stale_exporter() {
         let input = [exporter("a", 2, Some(5461)), other].concat();
         assert_state(&input, 4.0, Some(4.0), Some(10923.0));
     }
+
     for other in [exporter("b", 0, None), stale_exporter()] {
         assert_state(&[exporter("a", 0, Some(0)), other].concat(), 4.0, Some(6.0), Some(16384.0));
     }
@@ -110,6 +120,7 @@ fn state_is_unknown_if_no_exporter_sees_the_cluster() {
     let blind = [exporter("a", 0, None), exporter("b", 0, None)].concat();
     for (input, verdict) in [(blind, 5.0), (stale_exporter(), 3.0)] {
         assert_state(&input, verdict, None, None);
+
         let expected = [
             ("cluster: Spare votes A", None),
             ("cluster: Nodes Reachable", None),
@@ -133,6 +144,7 @@ fn verdict_needs_only_the_series_of_the_rules() {
     input.retain(|series| {
         SeriesSet::Rules.contains(series["series"].as_str().unwrap().split('{').next().unwrap())
     });
+
     assert_values(&input, "1h", &VERDICTS.map(|at| (at, Some(0.0))));
 }
 
@@ -145,8 +157,10 @@ fn one_step_keeps_the_outage_of_a_replaced_exporter_and_no_blindness_in_turns() 
             series("slots_covered", &labels, values.replace('A', "16384").replace('B', "16000")),
         ]
     };
+
     let replaced = [history("a", "Ax140 B Ax20 stale"), history("b", "_x170 Ax70")];
     assert_values(&replaced.concat(), "1h", &[(UNCOVERED[2], Some(384.0))]);
+
     let in_turns = [history("a", "Ax140 B Ax100"), history("b", "Ax180 B Ax60")];
     assert_values(&in_turns.concat(), "1h", &[(UNCOVERED[2], Some(0.0))]);
 }
@@ -164,7 +178,10 @@ fn availability_counts_only_observed_time_and_a_late_proof_once() {
             ),
         ]
     };
-    let [service, budget] = ["cluster: Service, 30 days A", "cluster: Error budget left A"];
+
+    let service = "cluster: Service, 30 days A";
+    let budget = "cluster: Error budget left A";
+
     let blind = counters("blind", "0x480", "no_owner", "0x480");
     assert_values(&blind, "2h", &[(service, None), (budget, None)]);
 
@@ -173,6 +190,7 @@ fn availability_counts_only_observed_time_and_a_late_proof_once() {
     let live = counters("a", &format!("0+{STEP}x480"), "no_owner", &format!("0x99 0+{STEP}x40 {outage}x339"));
     let observed = format!("0+{STEP}x100 {}x38 {}+{STEP}x340", 100 * STEP, 140 * STEP);
     let late = counters("b", &observed, "cluster_down", &format!("0x139 {outage}x340"));
+
     for input in [[&live[..], &blind].concat(), [&live[..], &late].concat(), late] {
         for (panel, percent) in [(service, 92.0), (budget, 17.0)] {
             let error = format!(
@@ -188,6 +206,7 @@ fn availability_counts_only_observed_time_and_a_late_proof_once() {
 fn report_failing(name: &str, slots: f64, requests: Option<f64>, harm: u32) -> Vec<Value> {
     let instance = format!("instance={name:?}");
     let failing = format!("{instance},effect='commands_fail'");
+
     let mut input = vec![
         series("view_rank", &instance, 6),
         series("uncounted_harm", &instance, harm),

@@ -23,15 +23,19 @@ fn min_step_is_set_only_with_slow_scrapes() {
     if !available("promtool") {
         return;
     }
-    let (every_scrape, every_sixth) = ("1+0x120", "1 _ _ _ _ _ ".repeat(20));
+
+    let every_scrape = "1+0x120";
+    let every_sixth = "1 _ _ _ _ _ ".repeat(20);
     let after_switch = format!("1+0x83 {}", "1 _ _ _ _ _ ".repeat(6));
-    let (unset, set) =
-        (json!({ "labels": "{}", "value": 1 }), json!({ "labels": "{step=\"30s\"}", "value": 1 }));
+    let unset = json!({ "labels": "{}", "value": 1 });
+    let set = json!({ "labels": "{step=\"30s\"}", "value": 1 });
+
     let mut tests = Vec::new();
     for dashboard in all_dashboards() {
         let variable = dashboard.variables().iter().find(|variable| variable["name"] == "min_step").unwrap();
         let query = text(&variable["definition"]).replace("$job", "j").replace("$redis_cluster", "a");
         let expr = format!("1 + 0 * {}", query.strip_prefix("query_result").unwrap());
+
         for (other, wanted) in [
             (every_scrape, &unset),
             ("1+0x119", &unset),
@@ -48,6 +52,7 @@ fn min_step_is_set_only_with_slow_scrapes() {
             }));
         }
     }
+
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, json!({ "tests": tests }).to_string()).unwrap();
     run("promtool", &["test", "rules", file.path().to_str().unwrap()]);

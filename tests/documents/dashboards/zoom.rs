@@ -10,11 +10,13 @@ fn every_graph_of_a_gauge_reads_the_whole_step() {
     for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
         let overrides = list(&panel.json["fieldConfig"]["overrides"]);
         for target in panel.targets().iter().filter(|target| target["instant"] != true) {
-            let (at, expr) = (panel.location(), text(&target["expr"]));
+            let at = panel.location();
+            let expr = text(&target["expr"]);
             let is_limit = overrides
                 .iter()
                 .any(|it| it["matcher"]["options"] == target["refId"] && it.to_string().contains("dash"));
             let without_names = expr.split("group_left (name)").next().unwrap();
+
             if !without_names.contains("[$__rate_interval") && !expr.contains("_total{") && !is_limit {
                 problems.push(format!("{at}: reads only one sample of each step"));
             }
@@ -26,6 +28,7 @@ fn every_graph_of_a_gauge_reads_the_whole_step() {
             }
         }
     }
+
     assert_no_problems(&problems);
 }
 
@@ -45,6 +48,7 @@ fn short_peaks_and_dips_keep_their_height() {
         series("node_replication_lag_bytes", node, once(0, 70)),
         series("node_memory_fragmentation_bytes", node, once(5, 300)),
     ];
+
     let expected = [
         ("cluster: Uncovered slots by reason A", 384.0),
         ("cluster: Replication lag in bytes A", 70.0),
@@ -105,11 +109,9 @@ fn failover_is_marked_anywhere_in_a_step() {
         let marks = format!("count({})", find_query("cluster: annotation Failovers"));
         assert_sums(&marks, "", &input, "1h", &[("", 1.0)]);
     }
-    assert_values(
-        &[series("failovers_total", "", "3x240")],
-        "1h",
-        &[("cluster: annotation Failovers", None)],
-    );
+
+    let unchanged = [series("failovers_total", "", "3x240")];
+    assert_values(&unchanged, "1h", &[("cluster: annotation Failovers", None)]);
 }
 
 #[test]
@@ -119,6 +121,7 @@ fn failover_is_one_bar_although_two_exporters_count_it_in_different_steps() {
         series("failovers_total", "instance='b'", "0x241 1x240"),
         series("view_rank", "", "6x480"),
     ];
+
     for (time, bar) in [("30m", 0.0), ("60m", 1.0), ("90m", 0.0)] {
         assert_values(&input, time, &[("cluster: Failovers and topology changes A", Some(bar))]);
     }

@@ -50,6 +50,7 @@ fn configuration(objects: &[Value]) -> Config {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("config.yaml");
     fs::write(&file, text).unwrap();
+
     let sources = Sources { file: Some(file), ..Sources::default() };
     config::load(&sources).unwrap_or_else(|errors| panic!("{errors}\n{text}"))
 }
@@ -61,6 +62,7 @@ fn chart_has_the_version_of_the_program() {
         assert_eq!(chart[key], env!("CARGO_PKG_VERSION"), "{key}");
     }
     assert_eq!(chart["kubeVersion"], format!(">={OLDEST_KUBERNETES}.0-0"));
+
     let base = yaml("deploy/kubernetes/base/kustomization.yaml");
     assert_eq!(at(&base, "/images/0/newTag"), env!("CARGO_PKG_VERSION"));
 }
@@ -74,20 +76,23 @@ fn examples_have_the_version_of_the_program() {
         for before in ["redis-cluster-exporter:", "newTag: \""] {
             for rest in text.split(before).skip(1) {
                 let version = rest.split(|c: char| !c.is_ascii_digit() && c != '.').next().unwrap();
-                // Others are ports.
+                // A number without two dots is a port.
                 if version.matches('.').count() == 2 {
                     versions.push(format!("{path} {version}"));
                 }
             }
         }
     }
+
     let old: Vec<_> = versions.iter().filter(|found| !found.ends_with(env!("CARGO_PKG_VERSION"))).collect();
-    assert!(old.is_empty() && versions.len() > 5, "{old:?} of {versions:?}");
+    assert!(old.is_empty(), "{old:?} of {versions:?}");
+    assert!(versions.len() > 5, "{old:?} of {versions:?}");
 }
 
 #[test]
 fn helm_lint_accepts_every_example() {
     let Some(helm) = helm() else { return };
+
     run(&helm, &["lint", "--strict", CHART]);
     for example in examples() {
         run(&helm, &["lint", "--strict", CHART, &values_of(&example)]);
@@ -99,12 +104,15 @@ fn every_example_renders_to_valid_objects() {
     let Some(helm) = helm() else { return };
     let examples = examples();
     assert!(examples.len() >= 4, "{examples:?}");
+
     let rendered = examples.iter().map(|example| render(&helm, CHART, &[&values_of(example)]));
     let rendered: Vec<String> = rendered.collect();
+
     for (text, example) in rendered.iter().zip(&examples) {
         let config = configuration(&parse_objects(text));
         assert!(!config.clusters.is_empty(), "{example}");
     }
+
     validate(&rendered.join("\n---\n"), "chart.yaml");
 }
 
@@ -113,6 +121,7 @@ const PREFIX_VARIABLE: &str = "REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORT
 #[test]
 fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one_or_the_image_is_old() {
     let Some(helm) = helm() else { return };
+
     let find_prefix = |value: &str| {
         let objects = parse_objects(&render(&helm, CHART, &["--set", value]));
         let pod =
@@ -122,6 +131,7 @@ fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one_or_the_i
             as_text(&variable["value"]).replace("kubectl --namespace monitoring exec -it ", "")
         })
     };
+
     assert_eq!(find_prefix("image.tag=0.10.1").unwrap(), "deployment/redis-cluster-exporter --");
     assert!(find_prefix("shardCount=3").unwrap().starts_with("statefulset/redis-cluster-exporter"));
     assert_eq!(find_prefix("config.defaults.operator.exporter=own"), None);
@@ -133,17 +143,17 @@ fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one_or_the_i
 #[test]
 fn pod_has_an_empty_dir_only_if_saved_keys_have_no_other_place() {
     let Some(helm) = helm() else { return };
+
     for (value, expected) in [
+        // The value, and whether the pod has an emptyDir, the annotation safe-to-evict, and a mount at /repair.
         ("repairFiles=null", [true, true, true]),
         ("persistence.enabled=true", [false, false, true]),
         ("repairFiles.emptyDir=false", [false, false, false]),
     ] {
         let text = render(&helm, CHART, &["--set", value]);
-        assert_eq!(
-            ["emptyDir:", "safe-to-evict", "mountPath: /repair"].map(|part| text.contains(part)),
-            expected,
-            "{value}"
-        );
+        let found = ["emptyDir:", "safe-to-evict", "mountPath: /repair"].map(|part| text.contains(part));
+
+        assert_eq!(found, expected, "{value}");
     }
 }
 
@@ -152,15 +162,20 @@ fn pod_has_an_empty_dir_only_if_saved_keys_have_no_other_place() {
 fn normalize(value: &mut Value) {
     match value {
         Value::Object(map) => {
+            let of_helm =
+                ["instance", "managed-by", "version"].map(|name| format!("app.kubernetes.io/{name}"));
             map.retain(|key, _| {
-                let of_helm =
-                    ["instance", "managed-by", "version"].map(|name| format!("app.kubernetes.io/{name}"));
                 !of_helm.contains(key)
-                    && !["helm.sh/chart", "checksum/config", "imagePullPolicy"].contains(&&**key)
+                    && !["helm.sh/chart", "checksum/config", "imagePullPolicy"].contains(&key.as_str())
             });
-            map.values_mut().for_each(normalize);
+
+            for inner in map.values_mut() {
+                normalize(inner);
+            }
+
             map.retain(|key, value| {
-                key != "workingDir" && value != "repair-files" && !(key == "env" && list(value).is_empty())
+                let is_empty_env = key == "env" && list(value).is_empty();
+                key != "workingDir" && value != "repair-files" && !is_empty_env
             });
         }
         Value::Array(items) => {
@@ -169,7 +184,9 @@ fn normalize(value: &mut Value) {
                     && item["mountPath"] != "/repair"
                     && item["name"] != PREFIX_VARIABLE
             });
-            items.iter_mut().for_each(normalize);
+            for item in items {
+                normalize(item);
+            }
         }
         Value::String(text) => *text = text.replace(".monitoring.svc:", ":").trim_end().to_owned(),
         _ => {}
@@ -181,6 +198,7 @@ fn normalized(objects: Vec<Value>) -> BTreeMap<String, Value> {
     let mut found = BTreeMap::new();
     for mut object in objects {
         normalize(&mut object);
+
         let name = as_text(at(&object, "/metadata/name")).to_owned();
         // kustomize adds the hash of the content to the name of the configuration.
         let is_config = object["data"]["config.yaml"].is_string();
@@ -191,10 +209,12 @@ fn normalized(objects: Vec<Value>) -> BTreeMap<String, Value> {
         };
         object["metadata"]["name"] = Value::Null;
         object["metadata"]["namespace"] = Value::Null;
+
         if is_config {
             let data = as_text(&object["data"]["config.yaml"]);
             object["data"] = serde_saphyr::from_str(data).unwrap();
         }
+
         // The chart adds its namespace to alerts.
         for group in object.pointer_mut("/spec/groups").and_then(Value::as_array_mut).into_iter().flatten() {
             for rule in group["rules"].as_array_mut().into_iter().flatten() {
@@ -203,9 +223,11 @@ fn normalized(objects: Vec<Value>) -> BTreeMap<String, Value> {
                 assert!(namespace.is_none_or(|name| name == "monitoring"), "{rule}");
             }
         }
+
         if let Some(volume) = object.pointer_mut("/spec/template/spec/volumes/0/configMap/name") {
             *volume = Value::Null;
         }
+
         found.insert(format!("{} {name}", as_text(&object["kind"])), object);
     }
     found
@@ -225,22 +247,28 @@ fn redis_ports(policy: &Value) -> Vec<(u64, u64)> {
 
 #[test]
 fn chart_and_kustomize_give_equivalent_objects() {
-    let (Some(helm), Some(kubectl)) = (helm(), kubectl()) else { return };
+    let Some(helm) = helm() else { return };
+    let Some(kubectl) = kubectl() else { return };
+
     for (example, overlay) in
         [("one", "base"), ("pair", "ha"), ("sharded", "sharded"), ("persistence", "persistence")]
     {
         let mut chart = normalized(objects_of(&helm, example));
         let mut overlay = normalized(parse_objects(&render_overlay(&kubectl, overlay)));
+
         let names = |objects: &BTreeMap<String, Value>| objects.keys().cloned().collect::<Vec<_>>();
         assert_eq!(names(&chart), names(&overlay), "{example}");
+
         // The overlay cannot know the ports of the seeds, and opens all that Redis may use.
         let policy = "NetworkPolicy redis-cluster-exporter";
         assert_eq!(redis_ports(&chart[policy]), [(6379, 6379)]);
         assert_eq!(redis_ports(&overlay[policy]), [(1024, 65535)]);
+
         for objects in [&mut chart, &mut overlay] {
             let rules = objects.get_mut(policy).unwrap().pointer_mut("/spec/egress").unwrap();
             rules.as_array_mut().unwrap().pop();
         }
+
         for (name, object) in &chart {
             assert_eq!(object, &overlay[name], "{example}: {name} of the chart and of the overlay");
         }
@@ -250,17 +278,21 @@ fn chart_and_kustomize_give_equivalent_objects() {
 #[test]
 fn network_policy_opens_the_ports_of_all_seeds() {
     let Some(helm) = helm() else { return };
+
     let objects = objects_of(&helm, "tls");
     let open: BTreeSet<_> = redis_ports(find(&objects, "NetworkPolicy")).into_iter().collect();
     let config = configuration(&objects);
+
     let clusters = config.clusters.iter();
     let targets = clusters.flat_map(|cluster| cluster.seeds.iter().chain(cluster.address_map.values()));
     let wanted: BTreeSet<_> = targets
         .map(|target| target.to_string().rsplit(':').next().unwrap().parse::<u64>().unwrap())
         .map(|port| (port, port))
         .collect();
+
     assert!(wanted.len() > 2);
     assert_eq!(open, wanted);
+
     for (seeds, ports) in [
         (
             r#"["10.0.0.1:7000@17000", "10.0.0.2:7001@17001,redis-1,tls-port=0", "::1:7002@17002"]"#,
@@ -273,6 +305,7 @@ fn network_policy_opens_the_ports_of_all_seeds() {
         let objects = parse_objects(&render(&helm, CHART, &["--set=networkPolicy.enabled=true", &values]));
         assert_eq!(redis_ports(find(&objects, "NetworkPolicy")), ports.map(|port| (port, port)), "{seeds}");
     }
+
     let own = render(&helm, CHART, &["--set=networkPolicy.enabled=true,existingConfigMap=own"]);
     assert_eq!(redis_ports(find(&parse_objects(&own), "NetworkPolicy")), [(1024, 65535)]);
 }
@@ -280,12 +313,15 @@ fn network_policy_opens_the_ports_of_all_seeds() {
 #[test]
 fn probes_and_scrapes_use_https_when_the_exporter_does() {
     let Some(helm) = helm() else { return };
+
     let objects = objects_of(&helm, "tls");
     let container = at(find(&objects, "Deployment"), "/spec/template/spec/containers/0");
+
     for command in ["startupProbe", "readinessProbe", "livenessProbe"] {
         assert_eq!(container[command]["httpGet"]["scheme"], "HTTPS", "{command}");
     }
     assert_eq!(at(find(&objects, "ServiceMonitor"), "/spec/endpoints/0/scheme"), "https");
+
     let mutual = render(&helm, CHART, &["--set=web.tls=true,web.clientCertificates=true"]);
     assert_eq!(mutual.matches("tcpSocket:").count(), 3, "{mutual}");
 }
@@ -293,14 +329,17 @@ fn probes_and_scrapes_use_https_when_the_exporter_does() {
 #[test]
 fn labels_of_one_object_replace_common_ones_and_never_those_of_selectors() {
     let Some(helm) = helm() else { return };
+
     let values = [
         "--set=serviceMonitor.enabled=true,serviceMonitor.labels.release=monitoring,podLabels.team=cache",
         r"--set=commonLabels.release=none,commonLabels.team=none,commonLabels.app\.kubernetes\.io/name=none",
     ];
     // A label that occurs twice in an object is a parse error here, as for Flux.
     let objects = parse_objects(&render(&helm, CHART, &values));
+
     assert_eq!(at(find(&objects, "ServiceMonitor"), "/metadata/labels/release"), "monitoring");
     assert_eq!(at(find(&objects, "Service"), "/metadata/labels/release"), "none");
+
     let deployment = find(&objects, "Deployment");
     let labels = at(deployment, "/spec/template/metadata/labels");
     assert_eq!(labels["team"], "cache");
@@ -312,17 +351,21 @@ fn labels_of_one_object_replace_common_ones_and_never_those_of_selectors() {
 #[test]
 fn packaged_chart_renders_the_same_objects() {
     let Some(helm) = helm() else { return };
+
     let dir = tempfile::tempdir().unwrap();
     run(&helm, &["package", CHART, "--destination", dir.path().to_str().unwrap()]);
     let package = dir.path().join(concat!("redis-cluster-exporter-", env!("CARGO_PKG_VERSION"), ".tgz"));
+
     let values = values_of("sharded");
     let rendered = render(&helm, package.to_str().unwrap(), &[&values]);
+
     assert_eq!(rendered, render(&helm, CHART, &[&values]));
 }
 
 #[test]
 fn schema_rejects_unknown_values_and_wrong_types() {
     let Some(helm) = helm() else { return };
+
     for value in
         ["replicas=2", "replicaCount=two", "serviceMonitor.enable=true", "image.pullPolicy=Sometimes"]
     {
@@ -332,8 +375,10 @@ fn schema_rejects_unknown_values_and_wrong_types() {
             .current_dir(absolute(""))
             .output()
             .unwrap();
+
         let message = String::from_utf8(output.stderr).unwrap();
-        assert!(!output.status.success() && message.contains("schema"), "{value}: {message}");
+        assert!(!output.status.success(), "{value}: {message}");
+        assert!(message.contains("schema"), "{value}: {message}");
     }
 }
 
@@ -346,6 +391,7 @@ fn shared_files_are_links_to_the_originals() {
         } else {
             "dashboards"
         };
+
         assert!(absolute(&path).is_symlink(), "{path} is a copy");
         assert_eq!(text(&path), text(&format!("{dir}/{name}")));
     }

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::chart::{CHART, find, render};
-use super::rendered::parse_objects;
-use super::{list, operator};
+use super::list;
+use super::rendered::{parse_objects, validate_operator_objects};
 use crate::common::tools::helm;
 
 /// The endpoints of the ServiceMonitor, and the specifications of the ScrapeConfigs.
@@ -15,8 +15,9 @@ fn render_jobs(helm: &str, choice: &str) -> [Vec<Value>; 2] {
         r#"--set-json=serviceMonitor.relabelings=[{"targetLabel": "job", "replacement": "own"}]"#,
         r#"--set-json=serviceMonitor.metricRelabelings=[{"action": "labeldrop", "regex": "pod"}]"#,
     ];
-    let mut objects = parse_objects(&render(helm, CHART, &arguments));
-    objects.retain(operator::validate);
+    let objects = parse_objects(&render(helm, CHART, &arguments));
+    let objects = validate_operator_objects(objects).of_operator;
+
     let configs = objects.iter().filter(|object| object["kind"] == "ScrapeConfig");
     let endpoints = list(&find(&objects, "ServiceMonitor")["spec"]["endpoints"]).to_vec();
     [endpoints, configs.map(|config| config["spec"].clone()).collect()]
@@ -31,9 +32,12 @@ fn with_set(job: &Value, set: &str) -> Value {
 #[test]
 fn jobs_differ_from_the_default_only_in_set_interval_and_name() {
     let Some(helm) = helm() else { return };
+
     let [endpoints, configs] = render_jobs(&helm, "all");
     let ([endpoint], [config]) = (&endpoints[..], &configs[..]) else { panic!("{endpoints:?} {configs:?}") };
-    assert!(endpoint["params"].is_null() && config["params"].is_null());
+    assert!(endpoint["params"].is_null());
+    assert!(config["params"].is_null());
+
     // `helm upgrade --reuse-values` from 0.4.0 has no such value.
     assert_eq!(render_jobs(&helm, "null"), [[endpoint.clone()], [config.clone()]]);
     assert_eq!(render_jobs(&helm, "rules"), [[with_set(endpoint, "rules")], [with_set(config, "rules")]]);
@@ -41,6 +45,7 @@ fn jobs_differ_from_the_default_only_in_set_interval_and_name() {
     // The suffix is added after the user's rules for the target, and removed before those for the series.
     let add = json!({ "action": "replace", "sourceLabels": ["job"], "targetLabel": "job", "regex": "(.+)", "replacement": "${1}-other" });
     let remove = json!({ "action": "replace", "sourceLabels": ["job"], "targetLabel": "job", "regex": "(.+)-other", "replacement": "${1}" });
+
     let mut wanted = Vec::new();
     for (job, interval) in [(endpoint, "interval"), (config, "scrapeInterval")] {
         let mut other = with_set(job, "other");
@@ -49,5 +54,6 @@ fn jobs_differ_from_the_default_only_in_set_interval_and_name() {
         other["metricRelabelings"].as_array_mut().unwrap().insert(0, remove.clone());
         wanted.push(vec![with_set(job, "rules"), other]);
     }
+
     assert_eq!(render_jobs(&helm, "split").to_vec(), wanted);
 }

@@ -25,17 +25,25 @@ impl Documented {
 /// section whose keys have comments.
 fn documented_values() -> Vec<Documented> {
     let values = yaml(&format!("{CHART}/values.yaml"));
-    let (mut found, mut comment, mut parents) = (Vec::new(), Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut comment = Vec::new();
+    let mut parents = Vec::new();
+
     for line in text(&format!("{CHART}/values.yaml")).lines() {
         let inner = line.trim_start();
         if let Some(words) = inner.strip_prefix("# ") {
             comment.push(words.to_owned());
             continue;
         }
-        let Some((key, _)) = inner.split_once(':').filter(|_| !inner.starts_with('-')) else {
+        if inner.starts_with('-') {
+            comment.clear();
+            continue;
+        }
+        let Some((key, _)) = inner.split_once(':') else {
             comment.clear();
             continue;
         };
+
         parents.truncate((line.len() - inner.len()) / 2);
         parents.push(key.to_owned());
         if !comment.is_empty() {
@@ -65,6 +73,7 @@ fn schema_of(value: &Documented) -> Value {
         Value::Object(_) => json!({ "type": "object" }),
         Value::Null => panic!("{} has no default", value.path),
     };
+
     schema["description"] = json!(value.comment);
     if let Some((_, choices)) = CHOICES.iter().find(|(path, _)| *path == value.path) {
         schema["enum"] = json!(choices);
@@ -79,6 +88,7 @@ fn schema() -> Value {
     schema["$schema"] = json!("http://json-schema.org/draft-07/schema#");
     // Helm adds it where the chart is part of another one.
     schema["properties"]["global"] = json!({ "type": "object" });
+
     for value in documented_values() {
         let mut around = &mut schema;
         let (sections, key) = value.path.rsplit_once('.').unwrap_or(("", &value.path));
@@ -120,6 +130,7 @@ fn values_in_the_readme_are_up_to_date() {
 fn every_value_is_documented() {
     let paths: Vec<String> = documented_values().iter().map(Documented::pointer).collect();
     let values = yaml(&format!("{CHART}/values.yaml"));
+
     for (name, value) in values.as_object().unwrap() {
         let pointer = format!("/{name}");
         let keys = value.as_object().into_iter().flat_map(|map| map.keys());

@@ -12,13 +12,16 @@ fn package_declares_its_libraries_and_has_no_dead_link() {
     if !available("dpkg-shlibdeps") {
         return;
     }
+
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path().to_str().unwrap();
     // Any program that is linked dynamically will do, and a small one is packed faster.
     run("bash", &["scripts/deb", "/bin/true", root]);
+
     let package = files(root).remove(0);
     assert!(package.contains(concat!("exporter_", env!("CARGO_PKG_VERSION"), "-1_")), "{package}");
     assert!(run("dpkg-deb", &["--field", &package, "Depends"]).starts_with("libc6 (>= "));
+
     run("dpkg-deb", &["--extract", &package, root]);
     for script in [
         "bash-completion/completions/redis-cluster-exporter",
@@ -27,12 +30,14 @@ fn package_declares_its_libraries_and_has_no_dead_link() {
     ] {
         assert!(text(&format!("{root}/usr/share/{script}")).contains("ok-to-stop"), "{script}");
     }
+
     let mut links = 0;
     for document in files(root).iter().filter(|path| path.ends_with(".md")) {
         for event in Parser::new(&text(document)) {
             let Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) = event else {
                 continue;
             };
+
             let target = Path::new(document).with_file_name(dest_url.split('#').next().unwrap());
             assert!(dest_url.contains(':') || target.exists(), "{document}: dead link {dest_url}");
             links += 1;
@@ -46,5 +51,6 @@ fn package_declares_its_libraries_and_has_no_dead_link() {
 fn fuzz_package_has_no_programs() {
     let manifest: toml::Table = toml::from_str(&text("fuzz/Cargo.toml")).unwrap();
     assert!(!manifest.contains_key("bin"), "fuzz targets must be examples");
-    assert!(!absolute("fuzz/src/main.rs").exists() && !absolute("fuzz/src/bin").exists());
+    assert!(!absolute("fuzz/src/main.rs").exists());
+    assert!(!absolute("fuzz/src/bin").exists());
 }
