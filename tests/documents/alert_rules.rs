@@ -18,7 +18,7 @@ use std::sync::LazyLock;
 
 use crate::common::golden::golden;
 use crate::common::real_servers::available;
-use redis_cluster_exporter::checks::CHECKS;
+use redis_cluster_exporter::checks::{CHECKS, Check};
 use redis_cluster_exporter::generated::{self, alert_name};
 use serde_json::Value;
 
@@ -36,7 +36,9 @@ fn generated_files() -> [(&'static str, String); 5] {
 /// Writes the generated files under `UPDATE=1`, before any test reads them.
 static WRITTEN: LazyLock<()> = LazyLock::new(|| {
     if std::env::var("UPDATE").is_ok_and(|update| update == "1") {
-        generated_files().iter().for_each(|(path, text)| golden(path, text));
+        for (path, text) in generated_files() {
+            golden(path, &text);
+        }
     }
 });
 
@@ -50,6 +52,7 @@ fn files_with_ending(dir: &str, ending: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(root().join(dir)).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<_> = entries.filter(|path| path.to_string_lossy().ends_with(ending)).collect();
     files.sort();
+
     assert!(!files.is_empty(), "no {ending} in {dir}");
     files
 }
@@ -62,14 +65,19 @@ fn list<'a>(value: &'a Value, key: &str) -> &'a [Value] {
     value[key].as_array().map_or(&[], |list| list)
 }
 
-/// The groups of all files.
-fn groups() -> Vec<Value> {
-    let files = files_with_ending("alerts", ".rules.yml");
-    files.iter().flat_map(|path| list(&yaml(path), "groups").to_vec()).collect()
+/// The groups of all rule files.
+fn groups() -> &'static [Value] {
+    static GROUPS: LazyLock<Vec<Value>> = LazyLock::new(|| {
+        let files = files_with_ending("alerts", ".rules.yml");
+        files.iter().flat_map(|path| list(&yaml(path), "groups").to_vec()).collect()
+    });
+    &GROUPS
 }
 
 pub(crate) fn alerts() -> Vec<Value> {
-    groups().iter().flat_map(|group| list(group, "rules").to_vec()).collect()
+    let alerts = Vec::from_iter(groups().iter().flat_map(|group| list(group, "rules").to_vec()));
+    assert!(!alerts.is_empty());
+    alerts
 }
 
 fn installed_program(variable: &str, installed: &str) -> Option<String> {
@@ -81,13 +89,18 @@ fn installed_program(variable: &str, installed: &str) -> Option<String> {
 fn run(program: &str, words: &[&str], files: &[PathBuf]) -> String {
     let output = Command::new(program).args(words).args(files).current_dir(root()).output().unwrap();
     let output_text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+
     assert!(output.status.success(), "{program} {words:?}: {}\n{output_text}", output.status);
     output_text.into_owned()
 }
 
 #[test]
 fn alerts_of_checks_leave_the_hold_to_the_exporter() {
-    for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
+    let mut of_checks = alerts();
+    of_checks.retain(|alert| alert["labels"]["check"].is_string());
+
+    assert!(!of_checks.is_empty());
+    for alert in of_checks {
         assert!(alert["for"].is_null(), "{alert}");
     }
 }
@@ -101,17 +114,16 @@ fn causes_stand_before_their_symptoms_and_in_the_same_group_if_they_are_as_urgen
             places.insert(rule["alert"].as_str().unwrap().to_owned(), (group, index));
         }
     }
+
     for cause in CHECKS {
-        for symptom in
-            CHECKS.into_iter().filter(|it| cause.explains.contains(&it.code) && cause.severity <= it.severity)
-        {
-            let [first, second] = [cause, symptom].map(|check| places[&alert_name(check)]);
-            assert!(
-                first < second && (first.0 == second.0 || cause.severity < symptom.severity),
-                "{}, {}",
-                cause.code,
-                symptom.code
-            );
+        let is_inhibited = |it: &&Check| cause.explains.contains(&it.code) && cause.severity <= it.severity;
+        for symptom in CHECKS.into_iter().filter(is_inhibited) {
+            let (cause_group, cause_index) = places[&alert_name(cause)];
+            let (symptom_group, symptom_index) = places[&alert_name(symptom)];
+            let pair = format!("{}, {}", cause.code, symptom.code);
+
+            assert!((cause_group, cause_index) < (symptom_group, symptom_index), "{pair}");
+            assert!(cause_group == symptom_group || cause.severity < symptom.severity, "{pair}");
         }
     }
 }
@@ -122,6 +134,7 @@ fn every_group_and_every_inhibition_keeps_environments_apart() {
     let text = ["alerts/alertmanager.example.yml", "docs/prometheus.md", "docs/reference/notifications.md"]
         .map(read)
         .concat();
+
     for rest in text.split("group_by: [").skip(1).chain(text.split("equal: [").skip(1)) {
         let labels = rest.split(']').next().unwrap();
         assert!(labels.ends_with(", redis_environment, cluster"), "{labels}");
@@ -133,30 +146,37 @@ fn comment_of_each_rule_has_condition_limits_hold_and_existing_metrics() {
     let read = |path: &str| fs::read_to_string(root().join(path)).unwrap();
     let rules = read("alerts/health.rules.yml") + &read("alerts/exporter.rules.yml");
     let metrics = read("docs/reference/metrics.md");
+
     for alert in alerts() {
         let (before, _) =
             rules.split_once(&format!("- alert: {}\n", alert["alert"].as_str().unwrap())).unwrap();
         let (_, comment) = before.rsplit_once("# Condition: ").unwrap();
         let check = CHECKS.into_iter().find(|check| alert["labels"]["check"] == check.code);
+
         let hold = match check {
             Some(check) if check.hold.is_zero() => "0s".to_owned(),
             Some(check) => generated::format_duration(check.hold),
             None => alert["for"].as_str().unwrap().to_owned(),
         };
-        assert!(!comment.contains("- alert:") && comment.contains(&format!("# Hold: {hold},")), "{comment}");
-        assert!(comment.contains("# Default limits: ") && comment.contains("# Metrics: "), "{comment}");
+
+        assert!(!comment.contains("- alert:"), "{comment}");
+        assert!(comment.contains(&format!("# Hold: {hold},")), "{comment}");
+        assert!(comment.contains("# Default limits: "), "{comment}");
+        assert!(comment.contains("# Metrics: "), "{comment}");
+
         let words = comment.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         for word in words.filter(|word| word.starts_with("rediscluster_")) {
             assert!(metrics.contains(&format!("`{word}`")), "no metric {word}");
         }
     }
+
     assert!(rules.contains("# Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.\n"));
 }
 
 #[test]
 fn rules_need_nothing_that_some_rulers_lack() {
     for group in groups() {
-        assert!(list(&group, "rules").len() <= 20, "{}", group["name"]);
+        assert!(list(group, "rules").len() <= 20, "{}", group["name"]);
         assert_eq!(group["interval"].as_str(), (group["name"] == "redis-cluster-p1").then_some("15s"));
         for word in ["\"record\"", "keep_firing_for", "sortByLabel"] {
             assert!(!group.to_string().contains(word), "{}: {word}", group["name"]);
@@ -168,23 +188,23 @@ fn rules_need_nothing_that_some_rulers_lack() {
 fn generated_alert_files_are_up_to_date() {
     LazyLock::force(&WRITTEN);
     if std::env::var("UPDATE").is_err() {
-        generated_files().iter().for_each(|(path, text)| golden(path, text));
+        for (path, text) in generated_files() {
+            golden(path, &text);
+        }
     }
 }
 
 #[test]
 fn promtool_lint_accepts_all_rules() {
     let Some(promtool) = installed_program("RCE_PROMTOOL", "promtool") else { return };
-    run(
-        &promtool,
-        &["check", "rules", "--lint=all", "--lint-fatal"],
-        &files_with_ending("alerts", ".rules.yml"),
-    );
+    let rule_files = files_with_ending("alerts", ".rules.yml");
+    run(&promtool, &["check", "rules", "--lint=all", "--lint-fatal"], &rule_files);
 }
 
 #[test]
 fn promtool_tests_pass() {
     let Some(promtool) = installed_program("RCE_PROMTOOL", "promtool") else { return };
+
     // One process for each file, since promtool uses a single core.
     std::thread::scope(|scope| {
         for file in files_with_ending("alerts/tests", ".test.yml") {
@@ -204,6 +224,7 @@ fn every_alert_has_a_test_where_it_fires_and_one_where_it_does_not() {
             }
         }
     }
+
     let both = BTreeSet::from([false, true]);
     for alert in alerts() {
         let name = alert["alert"].as_str().unwrap();
@@ -221,8 +242,10 @@ fn every_check_has_an_alert_with_all_labels_and_annotations() {
     let names: BTreeSet<_> = CHECKS.into_iter().map(alert_name).collect();
     let alerts = alerts();
     let found: BTreeSet<_> = alerts.iter().map(|alert| alert["alert"].as_str().unwrap().to_owned()).collect();
+
     assert_eq!(found.len(), alerts.len(), "an alert exists twice");
     assert!(names.is_subset(&found), "{:?}", names.difference(&found));
+
     for alert in &alerts {
         let name = alert["alert"].as_str().unwrap();
         assert!(name.starts_with("RedisCluster"), "{name}");
@@ -230,11 +253,10 @@ fn every_check_has_an_alert_with_all_labels_and_annotations() {
             // The alerts of checks take them from their series.
             assert_eq!(alert["labels"][label].is_string(), !names.contains(name), "{name}: {label}");
         }
+
         let summary = alert["annotations"]["summary"].as_str().unwrap();
-        assert!(
-            summary.starts_with(char::is_uppercase) && summary.trim_end_matches("{{ end }}").ends_with('.'),
-            "{name}: {summary}"
-        );
+        assert!(summary.starts_with(char::is_uppercase), "{name}: {summary}");
+        assert!(summary.trim_end_matches("{{ end }}").ends_with('.'), "{name}: {summary}");
         for annotation in ["description", "runbook_url"] {
             assert!(alert["annotations"][annotation].is_string(), "{name}: {annotation}");
         }
@@ -243,8 +265,9 @@ fn every_check_has_an_alert_with_all_labels_and_annotations() {
 
 #[test]
 fn rules_use_only_exported_metrics() {
-    // Generated from the tables.
+    // The tables of this page are generated from the metrics of the exporter.
     let own = fs::read_to_string(root().join("docs/reference/metrics.md")).unwrap();
+
     for rule in alerts() {
         let text = rule.to_string().replace("\\n", " ");
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != ':');
@@ -259,6 +282,7 @@ fn every_priority_is_routed_to_its_receiver() {
     let Some(amtool) = installed_program("RCE_AMTOOL", "amtool") else { return };
     let example = "alerts/alertmanager.example.yml";
     run(&amtool, &["check-config", example], &[]);
+
     for (labels, receiver) in [
         (&["priority=P1", "severity=critical", "redis_cluster=orders"][..], "pager"),
         (&["priority=P2", "severity=warning", "redis_cluster=orders"], "within-the-hour"),
@@ -285,7 +309,10 @@ fn inhibition_rules_name_existing_alerts() {
     let names: BTreeSet<_> =
         alerts().iter().map(|alert| alert["alert"].as_str().unwrap().to_owned()).collect();
     let example = yaml(&root().join("alerts/alertmanager.example.yml"));
-    for rule in list(&example, "inhibit_rules") {
+    let rules = list(&example, "inhibit_rules");
+    assert!(!rules.is_empty());
+
+    for rule in rules {
         for side in ["source_matchers", "target_matchers"] {
             let matcher = rule[side][0].as_str().unwrap();
             let (_, value) = matcher.split_once('"').unwrap();
@@ -293,6 +320,7 @@ fn inhibition_rules_name_existing_alerts() {
                 assert!(names.contains(name), "{matcher}");
             }
         }
+
         // Without `equal`, a cause in one cluster would inhibit the alerts of all others.
         assert_eq!(rule["equal"][0], "redis_cluster", "{rule}");
     }
@@ -303,21 +331,24 @@ fn causes_inhibit_alerts_of_their_own_shard_only() {
     let Some(alertmanager) = installed_program("RCE_ALERTMANAGER", "prometheus-alertmanager") else { return };
     let example = root().join("alerts/alertmanager.example.yml");
     let pairs = inhibition::pairs(&yaml(&example));
+
     let expected: BTreeMap<_, _> =
         pairs.iter().map(|pair| (pair.clone(), inhibition::expected(pair))).collect();
+
     let config = fs::read_to_string(example).unwrap();
     let found = inhibition::inhibited_shards(&alertmanager, &config, &pairs, |found| *found == expected);
+
     assert_eq!(found, expected);
 }
 
 #[test]
 fn prometheus_configurations_load_all_rule_files() {
     let Some(promtool) = installed_program("RCE_PROMTOOL", "promtool") else { return };
-    let output_text = run(&promtool, &["check", "config"], &files_with_ending("deploy/prometheus", ".yml"));
-    let (configurations, rules) = (
-        files_with_ending("deploy/prometheus", ".yml").len(),
-        files_with_ending("alerts", ".rules.yml").len(),
-    );
+    let configurations = files_with_ending("deploy/prometheus", ".yml");
+    let rules = files_with_ending("alerts", ".rules.yml").len();
+
+    let output_text = run(&promtool, &["check", "config"], &configurations);
+
     let found = format!("SUCCESS: {rules} rule files found");
-    assert_eq!(output_text.matches(&found).count(), configurations, "{output_text}");
+    assert_eq!(output_text.matches(&found).count(), configurations.len(), "{output_text}");
 }

@@ -43,11 +43,10 @@ fn table_of_actions_is_up_to_date() {
         .iter()
         .map(|it| [blocks::codes([it.name]), it.meaning.to_owned(), it.in_kubernetes.to_owned()]);
     let table = blocks::table(["action", "what to do", "in Kubernetes"], rows);
+
     let page = include_str!("../../src/diagnosis/advice/procedures.steps.md");
-    golden(
-        "src/diagnosis/advice/procedures.steps.md",
-        &blocks::replace_block(page, "## Actions on a host", &table),
-    );
+    let updated = blocks::replace_block(page, "## Actions on a host", &table);
+    golden("src/diagnosis/advice/procedures.steps.md", &updated);
 }
 
 #[test]
@@ -65,14 +64,16 @@ fn notes_of_the_schema_are_up_to_date() {
 fn manual_pages_are_up_to_date() {
     let made = tempfile::tempdir().unwrap();
     clap_mangen::generate_to(Cli::definition().disable_help_subcommand(true), made.path()).unwrap();
+
     for name in file_names(made.path()) {
         golden(&format!("{MANUAL_DIR}/{name}"), &fs::read_to_string(made.path().join(&name)).unwrap());
     }
+
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join(MANUAL_DIR);
     assert_eq!(file_names(&kept), file_names(made.path()), "manual pages and commands differ");
 }
 
-/// The package has them as files, because it may be built for a processor on which its program cannot run.
+/// The package has the completions as files, because it may be built for a processor on which its program cannot run.
 #[test]
 fn shell_completions_are_up_to_date() {
     for shell in ["bash", "zsh", "fish"] {
@@ -93,10 +94,10 @@ fn bash_completes_commands_flags_and_values() {
              read -ra spec < <(complete -p redis-cluster-exporter)
              ${{spec[-2]}} $COMP_WORDS ${{COMP_WORDS[-1]}} ${{COMP_WORDS[-2]}}; echo ${{COMPREPLY[*]}}"
         );
-        assert_eq!(
-            run("bash", &["-c", &script, env!("CARGO_BIN_EXE_redis-cluster-exporter")]).trim(),
-            wanted
-        );
+
+        let completed = run("bash", &["-c", &script, env!("CARGO_BIN_EXE_redis-cluster-exporter")]);
+
+        assert_eq!(completed.trim(), wanted);
     }
 }
 

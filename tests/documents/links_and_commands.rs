@@ -25,12 +25,13 @@ fn assert_no_problems(problems: &[String]) {
 
 /// Collects the problems of all documents, each with the path of its document.
 fn problems_of<P: IntoIterator<Item = String>>(find: impl Fn(&Document) -> P) -> Vec<String> {
-    let documents = all_documents();
-    let of_one = |document: &Document| {
-        let path = document.path.display().to_string();
-        find(document).into_iter().map(|problem| format!("{path}: {problem}")).collect::<Vec<_>>()
-    };
-    documents.iter().flat_map(of_one).collect()
+    let mut problems = Vec::new();
+    for document in all_documents() {
+        for problem in find(document) {
+            problems.push(format!("{}: {problem}", document.path.display()));
+        }
+    }
+    problems
 }
 
 #[test]
@@ -38,10 +39,16 @@ fn links_lead_to_existing_files_and_headings() {
     let documents = all_documents();
     let anchors: BTreeMap<_, _> =
         documents.iter().map(|document| (absolute(&document.path), &document.anchors)).collect();
+
     assert_no_problems(&problems_of(|document| {
         // The links in the templates of steps are those of the served pages, which have their own test.
-        let links = document.links.iter().filter(|_| !document.path.starts_with("src"));
-        let local = links.filter(|link| !link.contains("://") && !link.starts_with("mailto:"));
+        if document.path.starts_with("src") {
+            return Vec::new();
+        }
+
+        let local =
+            document.links.iter().filter(|link| !link.contains("://") && !link.starts_with("mailto:"));
+
         let is_dead = |link: &&String| {
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
             let target = match file {
@@ -51,6 +58,7 @@ fn links_lead_to_existing_files_and_headings() {
             let Ok(target) = target.canonicalize() else { return true };
             !anchor.is_empty() && !anchors.get(&target).is_some_and(|names| names.contains(anchor))
         };
+
         local.filter(is_dead).map(|link| format!("dead link {link}")).collect::<Vec<_>>()
     }));
 }
@@ -73,10 +81,15 @@ fn keys_and_environment_variables_exist() {
             is_or_contains(&key.path) || is_or_contains(&key.path.replace("clusters.", "cluster."))
         })
     };
+
     assert_no_problems(&problems_of(|document| {
         // The values of the Helm chart have similar names.
-        let code = document.inline_code.iter().filter(|_| !document.path.starts_with("deploy/helm"));
-        let unknown = code.filter(|code| named_key(code).is_some_and(|key| !exists(&key)));
+        if document.path.starts_with("deploy/helm") {
+            return Vec::new();
+        }
+
+        let unknown =
+            document.inline_code.iter().filter(|code| named_key(code).is_some_and(|key| !exists(&key)));
         unknown.map(|code| format!("no key {code}")).collect::<Vec<_>>()
     }));
 }
@@ -87,9 +100,11 @@ fn named_key(code: &str) -> Option<String> {
     if !code.chars().all(|c| c == '_' || c == '.' || c.is_ascii_alphabetic()) {
         return None;
     }
+
     if let Some(name) = code.strip_prefix(PREFIX) {
         return Some(name.to_lowercase().replace("__", ".")).filter(|key| key != "config.file");
     }
+
     let is_file = [".rs", ".yaml", ".yml"].iter().any(|ending| code.ends_with(ending));
     (!is_file && SECTIONS.iter().any(|section| code.starts_with(section))).then(|| code.to_owned())
 }
@@ -98,6 +113,7 @@ fn named_key(code: &str) -> Option<String> {
 fn files_of_the_repository_exist() {
     const DIRECTORIES: [&str; 9] =
         ["alerts/", "benches/", "dashboards/", "deploy/", "docs/", "fuzz/", "scripts/", "src/", "tests/"];
+
     assert_no_problems(&problems_of(|document| {
         let is_path = |code: &&String| {
             let is_placeholder =
@@ -106,6 +122,7 @@ fn files_of_the_repository_exist() {
                 && !code.contains(['*', ' ', '…'])
                 && !code.split('/').any(is_placeholder)
         };
+
         let paths = document.inline_code.iter().filter(is_path);
         let missing = paths.filter(|path| !absolute(path).exists());
         missing.map(|path| format!("no file {path}")).collect::<Vec<_>>()
@@ -122,6 +139,7 @@ fn metrics_exist() {
         Some(_) => names.iter().any(|name| name.starts_with(word)),
         None => names.contains(word),
     };
+
     assert_no_problems(&problems_of(|document| {
         let blocks = document.code_blocks.iter().map(|(_, code)| code);
         let code: Vec<&String> = blocks.chain(&document.inline_code).collect();
@@ -136,35 +154,37 @@ fn metrics_exist() {
 /// Sections at the beginning of an example that are those of the exporter's configuration.
 const CONFIG_SECTIONS: [&str; 6] = ["clusters:", "defaults:", "log:", "poll:", "shard:", "web:"];
 
-#[test]
-fn configuration_examples_are_valid() {
+/// The errors in an example of the exporter's configuration, followed by the example. `None` if it is valid.
+fn find_configuration_problem(code: &str) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("config.yaml");
-    let mut examples = 0;
-    let problems = problems_of(|document| {
-        let yaml =
-            document.code_blocks.iter().filter(|(language, _)| language == "yaml").map(|(_, code)| code);
-        let is_ours = |code: &&String| {
-            let first = code.lines().find(|line| !line.starts_with('#')).unwrap_or_default();
-            CONFIG_SECTIONS.iter().any(|section| first.starts_with(section))
-        };
-        let check = |code: &String| {
-            fs::write(&file, code).unwrap();
-            let seeds = if code.contains("clusters:") { Vec::new() } else { vec!["127.0.0.1:1".to_owned()] };
-            let errors =
-                config::load(&Sources { file: Some(file.clone()), seeds, ..Sources::default() }).err()?;
-            // Files with certificates do not exist here.
-            let errors = errors.to_string();
-            let errors: Vec<&str> = errors.lines().filter(|line| !line.contains("cannot be read")).collect();
-            (!errors.is_empty()).then(|| format!("{}\n{code}", errors.join("\n")))
-        };
-        yaml.filter(is_ours).filter_map(check).collect::<Vec<_>>()
-    });
-    for document in all_documents() {
-        examples += document.code_blocks.iter().filter(|(_, code)| code.contains("clusters:")).count();
-    }
+    fs::write(&file, code).unwrap();
+
+    let seeds = if code.contains("clusters:") { Vec::new() } else { vec!["127.0.0.1:1".to_owned()] };
+    let errors = config::load(&Sources { file: Some(file), seeds, ..Sources::default() }).err()?;
+
+    // Files with certificates do not exist here.
+    let errors = errors.to_string();
+    let errors: Vec<&str> = errors.lines().filter(|line| !line.contains("cannot be read")).collect();
+    (!errors.is_empty()).then(|| format!("{}\n{code}", errors.join("\n")))
+}
+
+#[test]
+fn configuration_examples_are_valid() {
+    let blocks = all_documents().iter().flat_map(|document| &document.code_blocks);
+    let examples = blocks.filter(|(_, code)| code.contains("clusters:")).count();
     assert!(examples > 5, "only {examples} examples were found");
-    assert_no_problems(&problems);
+
+    assert_no_problems(&problems_of(|document| {
+        let mut problems = Vec::new();
+        for (language, code) in &document.code_blocks {
+            let first = code.lines().find(|line| !line.starts_with('#')).unwrap_or_default();
+            if language == "yaml" && CONFIG_SECTIONS.iter().any(|section| first.starts_with(section)) {
+                problems.extend(find_configuration_problem(code));
+            }
+        }
+        problems
+    }));
 }
 
 #[test]
@@ -173,24 +193,30 @@ fn prometheus_examples_are_valid() {
     if !available(&promtool) {
         return;
     }
+
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("prometheus.yml");
+
     assert_no_problems(&problems_of(|document| {
-        let is_prometheus = |code: &&String| {
-            ["global:", "rule_files:", "scrape_configs:"].iter().any(|key| code.starts_with(key))
-        };
-        let check = |code: &String| {
+        let mut problems = Vec::new();
+        for (_, code) in &document.code_blocks {
+            if !["global:", "rule_files:", "scrape_configs:"].iter().any(|key| code.starts_with(key)) {
+                continue;
+            }
+
             fs::write(&file, code).unwrap();
             let output = Command::new(&promtool)
                 .args(["check", "config", "--syntax-only"])
                 .arg(&file)
                 .output()
                 .unwrap();
-            let text = String::from_utf8_lossy(&output.stderr).into_owned();
-            (!output.status.success()).then(|| format!("{text}\n{code}"))
-        };
-        let blocks = document.code_blocks.iter().map(|(_, code)| code);
-        blocks.filter(is_prometheus).filter_map(check).collect::<Vec<_>>()
+
+            if !output.status.success() {
+                problems.push(format!("{}\n{code}", String::from_utf8_lossy(&output.stderr)));
+            }
+        }
+
+        problems
     }));
 }
 
@@ -204,13 +230,13 @@ fn documents_named_in_other_files_exist() {
             let words =
                 text.split(|c: char| !c.is_ascii_alphanumeric() && !matches!(c, '/' | '.' | '_' | '-'));
             let names = words.filter(|word| word.starts_with("docs/") && word.ends_with(".md"));
-            problems.extend(
-                names
-                    .filter(|name| !absolute(name).exists())
-                    .map(|name| format!("{}: no {name}", path.display())),
-            );
+
+            for name in names.filter(|name| !absolute(name).exists()) {
+                problems.push(format!("{}: no {name}", path.display()));
+            }
         }
     }
+
     assert_no_problems(&problems);
 }
 

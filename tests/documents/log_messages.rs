@@ -15,5 +15,6 @@ fn every_message_from_level_info_on_has_a_name() {
             }
         }
     }
+
     assert!(seen > 25, "{seen} messages");
 }

@@ -31,9 +31,11 @@ const IMPURE: [&str; 14] = [
 
 /// Each use of an impure name in a file of a pure crate.
 fn find_violations(file: &SourceFile) -> Vec<String> {
-    let Some(own) = file.module.first().filter(|own| !WITH_IO.contains(&own.as_str())) else {
+    let Some(own) = file.module.first() else { return Vec::new() };
+    if WITH_IO.contains(&own.as_str()) {
         return Vec::new();
-    };
+    }
+
     let mut violations = Vec::new();
     for (line, path) in &file.paths {
         if let Some(impure) = IMPURE.iter().find(|impure| path.join("::").contains(*impure)) {
@@ -55,18 +57,16 @@ fn check(name: &str, source: &str) -> Vec<String> {
 
 #[test]
 fn impure_names_are_found_in_braces_and_macros_but_not_in_comments() {
-    assert_eq!(
-        check("src/analysis/history.rs", "// std::fs\n/// std::env\nconst URL: &str = \"http://tokio\";"),
-        [""; 0]
-    );
+    let only_mentions = "// std::fs\n/// std::env\nconst URL: &str = \"http://tokio\";";
+    assert_eq!(check("src/analysis/history.rs", only_mentions), [""; 0]);
+
     assert_eq!(
         check("src/analysis/history.rs", "use std::{fmt, fs};"),
         ["src/analysis/history.rs:1: analysis is pure and must not use std::fs"]
     );
-    assert_eq!(
-        check("src/analysis/history.rs", "fn f() { format!(\"http://{:?}\", Instant::now()); }").len(),
-        1
-    );
+
+    let in_macro = "fn f() { format!(\"http://{:?}\", Instant::now()); }";
+    assert_eq!(check("src/analysis/history.rs", in_macro).len(), 1);
 }
 
 #[test]
@@ -90,13 +90,16 @@ fn find_circular_imports(module: &[String], files: &[SourceFile]) -> BTreeSet<(S
     for file in files {
         let Some([own, ..]) = file.module.strip_prefix(module) else { continue };
         for (_, path) in file.list_own_paths() {
-            imports.extend(
-                path.strip_prefix(module).and_then(<[_]>::first).map(|used| (own.clone(), used.clone())),
-            );
+            if let Some([used, ..]) = path.strip_prefix(module) {
+                imports.insert((own.clone(), used.clone()));
+            }
         }
     }
+
     // A prelude only passes names on.
     imports.retain(|(file, used)| file != used && used != "prelude");
+
+    // An import is in no circle if nothing imports its file, or if the imported file imports nothing.
     loop {
         let (importing, imported): (Vec<_>, Vec<_>) = imports.iter().cloned().unzip();
         imports.retain(|(file, used)| imported.contains(file) && importing.contains(used));
@@ -109,9 +112,15 @@ fn find_circular_imports(module: &[String], files: &[SourceFile]) -> BTreeSet<(S
 #[test]
 fn files_of_a_module_do_not_import_each_other_in_a_circle() {
     let files = read_sources();
-    let mut circles =
-        Vec::from_iter(files.iter().map(|file| (&file.name, find_circular_imports(&file.module, &files))));
-    circles.retain(|(_, imports)| !imports.is_empty());
+
+    let mut circles = Vec::new();
+    for file in files {
+        let imports = find_circular_imports(&file.module, files);
+        if !imports.is_empty() {
+            circles.push((&file.name, imports));
+        }
+    }
+
     assert_eq!(circles, []);
 }
 
@@ -122,6 +131,7 @@ fn circle_through_three_files_is_found() {
     let files =
         files.map(|(name, source)| SourceFile::parse(&format!("src/cluster/model/{name}.rs"), source));
     let model = ["cluster", "model"].map(str::to_owned);
+
     assert_eq!(find_circular_imports(&model, &files).len(), 3);
     assert_eq!(find_circular_imports(&model, &files[..2]), BTreeSet::new());
 }

@@ -13,11 +13,12 @@ fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healt
     if !available("promtool") {
         return;
     }
+
     let page = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/prometheus.md")).unwrap();
     let mut blocks = page.split("```yaml\n").filter_map(|part| part.split("```").next());
+    let rules = blocks.find(|block| block.contains("QueueGrows")).unwrap();
     let directory = tempfile::tempdir().unwrap();
-    fs::write(directory.path().join("rules.yml"), blocks.find(|block| block.contains("QueueGrows")).unwrap())
-        .unwrap();
+    fs::write(directory.path().join("rules.yml"), rules).unwrap();
 
     let age = "stream_group_oldest_pending_age_seconds";
     let lag = "stream_group_lag_entries";
@@ -56,6 +57,7 @@ fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healt
         "rule_files": ["rules.yml"],
         "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [wanted]}],
     });
+
     let file = directory.path().join("test.yml");
     fs::write(&file, test.to_string()).unwrap();
     run("promtool", &["test", "rules", file.to_str().unwrap()]);

@@ -20,16 +20,19 @@ fn no_regular_expression_reads_a_sentence() {
         texts.extend(annotations.chain([&alert["expr"]]).map(|value| text(value).to_owned()));
     }
     let all = texts.concat();
+
     for label in ["text", "more_steps", "headline", "finding", "first_step"] {
         // The last one is the source of a `label_replace`.
         for reading in [format!("{label}=~"), format!("{label}!~"), format!("\", \"{label}\", \"")] {
             assert!(!all.contains(&reading), "{reading}");
         }
     }
+
     let mut words = BTreeSet::new();
     for call in all.split("reReplaceAll ").skip(1).chain(all.split("match ").skip(1)) {
         let pattern = call.split(call.chars().next().unwrap()).nth(1).unwrap();
         words.extend(pattern.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() > 1));
     }
+
     assert_eq!(words, ["alnum", "alpha", "http"].into());
 }

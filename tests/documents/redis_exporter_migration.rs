@@ -47,15 +47,19 @@ impl Metric {
     /// One series per node or cluster, also if several exporters monitor it.
     fn expression(&self) -> String {
         let node = self.is_of_nodes().then_some(&["instance", "$1", "redis_node", "(.+)"]);
-        let (mut names, mut query) = (vec!["redis_cluster"], self.query.to_owned());
+        let mut names = vec!["redis_cluster"];
+        let mut query = self.query.to_owned();
+
         if node.is_some() {
             // Only `instance` tells the series of two exporters apart, and it is replaced next.
             query = format!("max without (instance) ({query})");
         }
+
         for label in node.into_iter().chain(self.labels) {
             names.push(label[0]);
             query = format!("label_replace({query}, \"{}\")", label.join("\", \""));
         }
+
         names.extend(self.kept_labels);
         format!("max by ({}) ({query})", names.iter().dedup().join(", "))
     }
@@ -68,6 +72,7 @@ fn rules() -> String {
          - name: redis-exporter-names-of-commands\n    interval: {}s\n    rules:\n",
         Poll::default().slow_interval.as_secs()
     );
+
     for metric in &METRICS {
         let group = if metric.query.contains("_node_command_") { &mut commands } else { &mut text };
         *group += &format!("      - record: {}\n        expr: {}\n", metric.name, metric.expression());
@@ -87,6 +92,7 @@ fn tables() -> String {
     for (name, query, difference) in OTHER_METRICS {
         text += &format!("| `{name}` | `{query}` | {difference} |\n");
     }
+
     text += "\n## Alerts\n\nThe table lists alerts that are often used with redis_exporter, and the alerts of redis-cluster-exporter\n\
              that replace them.\n\n\
              | old alert | its condition | new alerts | difference |\n|---|---|---|---|\n";
@@ -98,6 +104,7 @@ fn tables() -> String {
                 .unwrap_or_else(|| panic!("no check {code}"));
             format!("[{}](../runbooks/{code}.md)", alert_name(check))
         });
+
         let alerts = alerts.collect::<Vec<_>>().join(", ");
         text += &format!("| {name} | `{condition}` | {alerts} | {difference} |\n");
     }
@@ -130,15 +137,11 @@ fn queries_use_exported_metrics() {
 
 #[test]
 fn promtool_accepts_the_recording_rules() {
-    if available("promtool") {
-        let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join(RULES);
-        let output = Command::new("promtool")
-            .args(["check", "rules", "--lint=all", "--lint-fatal"])
-            .arg(rules)
-            .output();
-        let output = output.unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    if !available("promtool") {
+        return;
     }
+
+    run("promtool", &["check", "rules", "--lint=all", "--lint-fatal", RULES]);
 }
 
 #[test]
@@ -146,6 +149,7 @@ fn slots_are_pfail_from_the_first_flag_until_their_owner_has_failed() {
     if !available("promtool") {
         return;
     }
+
     // Minute by minute, node a is healthy, silent, PFAIL, FAIL, and replaced by b.
     let series = [
         ("node_slots_owned{redis_node='a'}", "384 stale"),
@@ -156,10 +160,12 @@ fn slots_are_pfail_from_the_first_flag_until_their_owner_has_failed() {
     ];
     let series =
         series.map(|(name, values)| json!({"series": format!("rediscluster_{name}"), "values": values}));
+
     let query = METRICS.iter().find(|metric| metric.name.ends_with("_pfail")).unwrap().expression();
     let wanted = [("0m", 0), ("1m", 0), ("2m", 384), ("3m", 0), ("4m", 0)]
         .map(|(time, slots)| json!({"expr": query, "eval_time": time, "exp_samples": [{"labels": "{}", "value": slots}]}));
     let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
+
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, test.to_string()).unwrap();
     run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
@@ -170,12 +176,15 @@ fn node_of_two_exporters_is_recorded_once() {
     if !available("promtool") {
         return;
     }
+
     let series = ["a", "b"].map(|exporter| {
         json!({"series": format!("rediscluster_node_up{{instance='{exporter}',redis_node='n:1'}}"), "values": "1"})
     });
+
     let query = METRICS.iter().find(|metric| metric.name == "redis_up").unwrap().expression();
     let wanted = json!([{"expr": query, "exp_samples": [{"labels": "{instance='n:1'}", "value": 1}]}]);
     let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
+
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, test.to_string()).unwrap();
     run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
@@ -194,6 +203,7 @@ impl RedisExporter {
         command.args(["-redis.addr", node, "-web.listen-address", &address, "-include-system-metrics"]);
         command.args(["-check-single-keys", STREAM, "-check-single-streams", STREAM]);
         let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+
         let this = Self { child, address };
         await_that("redis_exporter replies", || this.scrape().contains("redis_up 1"));
         this
@@ -230,9 +240,15 @@ fn queried(prometheus: &Prometheus, query: &str) -> Option<f64> {
 fn use_keys(cluster: &Cluster, primary: &str) {
     let script = "for i = 1, 40 do redis.call('SET', KEYS[1] .. i, i) end for i = 1, 90 do redis.call('GET', KEYS[1] .. i) end \
                   redis.call('PEXPIRE', KEYS[1] .. 1, 900000) return 1";
+
     // The first hash tag whose slot this node owns.
-    let served = (0..1000).any(|n| cluster.cli(primary, &["EVAL", script, "1", &format!("{{{n}}}")]) == "1");
-    assert!(served, "no key belongs to {primary}");
+    for tag in 0..1000 {
+        let reply = cluster.cli(primary, &["EVAL", script, "1", &format!("{{{tag}}}")]);
+        if reply == "1" {
+            return;
+        }
+    }
+    panic!("no key belongs to {primary}");
 }
 
 #[test]
@@ -240,10 +256,13 @@ fn recorded_values_are_those_of_redis_exporter() {
     if !["redis-server", "prometheus", "prometheus-redis-exporter"].into_iter().all(available) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     use_keys(&cluster, primary);
     fill_stream(&cluster, primary, STREAM);
+
     // With watched keys, hits and misses leave out the reads of the exporter. So these keys have an entry of their own.
     let yaml = format!(
         "clusters: [{{name: e2e, seeds: ['{primary}'], command_stats: true}}, \
@@ -254,6 +273,7 @@ fn recorded_values_are_those_of_redis_exporter() {
         &[("ours", &exporter.address)],
         &rules().replace("interval: 15s", "interval: 1s").replace("interval: 30s", "interval: 1s"),
     );
+
     for (node, role) in [(primary, "role=\"master\""), (replica, "role=\"slave\"")] {
         let theirs = RedisExporter::start(node);
         for metric in &METRICS {
@@ -281,14 +301,17 @@ fn recorded_values_are_those_of_redis_exporter() {
                 matchers += &format!(",{label}");
             }
             let query = format!("{}{{{matchers}}}", metric.name);
+
             let name = match metric.name {
-                // Its mixin records it from the two others.
+                // The mixin of redis_exporter records this ratio from two other metrics.
                 "redis_memory_fragmentation_ratio" => "redis_mem_fragmentation_ratio",
                 name => name,
             };
+
             // Both are absent, as the state of the link is on a primary, or both have about the same value.
             await_that(&format!("{query} is that of redis_exporter"), || {
-                let (ours, theirs) = (queried(&prometheus, &query), scraped(&theirs.scrape(), name, label));
+                let ours = queried(&prometheus, &query);
+                let theirs = scraped(&theirs.scrape(), name, label);
                 match (ours, theirs) {
                     (Some(ours), Some(theirs)) => (ours - theirs).abs() <= 2.0 + theirs.abs() * 0.2,
                     (ours, theirs) => ours.is_none() && theirs.is_none(),

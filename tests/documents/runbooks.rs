@@ -61,6 +61,7 @@ fn format_duration(hold: Duration) -> String {
 fn with_header(text: &str, check: &Check) -> String {
     let head =
         format!("{} · hold {} · {}", check.severity.as_str(), format_duration(check.hold), check.summary);
+
     let mut out = format!("# {}\n", check.code);
     let mut is_done = false;
     for line in text.lines().skip(1) {
@@ -77,6 +78,7 @@ fn there_is_exactly_one_runbook_for_each_check() {
     let files: BTreeSet<String> = files.map(|name| name.into_string().unwrap()).collect();
     let names = CHECKS.iter().map(|check| check.code).chain(["procedures"]);
     let codes: BTreeSet<String> = names.map(|name| format!("{name}.md")).collect();
+
     assert_eq!(files, codes);
 }
 
@@ -93,8 +95,11 @@ fn runbooks_have_the_same_sections_and_no_marks_of_templates() {
     for check in CHECKS {
         let page = fs::read_to_string(absolute(&path(check.code))).unwrap();
         let headings = Vec::from_iter(page.lines().filter(|line| line.starts_with("##")));
+
         assert_eq!(headings, ["## Symptoms", "## Impact", "## Diagnose", "## Fix", "## Common mistakes"]);
-        assert!(["*[", "*(", "_HOST", "_ADDRESS"].iter().all(|mark| !page.contains(mark)), "{}", check.code);
+        for mark in ["*[", "*(", "_HOST", "_ADDRESS"] {
+            assert!(!page.contains(mark), "{}", check.code);
+        }
     }
 }
 
@@ -116,13 +121,16 @@ fn checks_and_runbooks_name_the_same_situations() {
     let source = source_text(&absolute("src"));
     let lines = CHECKS.iter().flat_map(|check| check.runbook.lines());
     let sections: BTreeSet<&str> = lines.filter_map(|line| line.strip_prefix("### ")).collect();
+
     for name in &sections {
         assert!(source.contains(&format!("\"{name}\"")), "no finding is in the situation {name}");
     }
+
     for rest in source.split(".in_situation(").skip(1) {
         let (argument, _) = rest.trim_start_matches("situation::").split_once(')').unwrap();
         let constant = source.split_once(&format!("const {argument}: &str = "));
         let Some(text) = constant.map_or(rest, |(_, value)| value).strip_prefix('"') else { continue };
+
         let (name, _) = text.split_once('"').unwrap();
         assert!(
             ["", NO_SITUATION].contains(&name) || sections.contains(name),
@@ -143,12 +151,15 @@ fn every_procedure_has_a_scenario_on_real_servers() {
         "take-the-keys-back-from-a-replica",
         "wait-before-a-rebalance",
     ];
+
     let options =
         include_str!("../witness/procedures.txt").split(' ').filter_map(|word| word.strip_prefix("covers="));
     let covered = BTreeSet::from_iter(options.flat_map(|names| names.split(',')).chain(TESTED_ELSEWHERE));
+
     let templates = include_str!("../../src/diagnosis/advice/procedures.steps.md");
     let procedures = Vec::from_iter(templates.split("\n## ").filter(|section| section.contains("\n1. ")));
     assert!(!procedures.is_empty());
+
     for section in procedures {
         let name = section.lines().next().unwrap().to_lowercase().replace(' ', "-");
         assert!(covered.contains(&*name), "no line of tests/witness/procedures.txt covers {name}");
@@ -160,8 +171,10 @@ fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
     for line in CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).flat_map(str::lines) {
         let Some(command) = line.trim_start().strip_prefix("$ ") else { continue };
         let is_dangerous = DANGEROUS.iter().any(|words| command.contains(words));
+
         assert!(!is_dangerous || command.contains("  # Caution: "), "{command}");
-        assert!(!command.contains(" -a ") && !command.contains(" --pass "), "{command}");
+        assert!(!command.contains(" -a "), "{command}");
+        assert!(!command.contains(" --pass "), "{command}");
     }
 }
 
@@ -178,6 +191,8 @@ fn steps() -> Vec<String> {
             }
         }
     }
+
+    assert!(!steps.is_empty());
     steps
 }
 
@@ -195,12 +210,14 @@ fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
     ];
     const RECONNECTING: [&str; 4] =
         ["repair meet", "SET cluster-announce-", ": firewall", "Open the cluster bus"];
-    // These start nothing that has keys, or start it where it keeps them.
+    // Steps with these words start nothing that has keys, or start a node where it keeps them.
     const HARMLESS: [&str; 4] = ["Start a ", "Start an empty", "Start the migration", "It keeps its keys"];
+
     for step in steps() {
         let starts_a_node = step.starts_with("Start ") && !HARMLESS.iter().any(|words| step.contains(words));
         let deletes = starts_a_node || DELETING.iter().any(|words| step.contains(words));
         assert!(!deletes || step.contains(" *[can delete a copy"), "{step}");
+
         let reconnects =
             RECONNECTING.iter().any(|words| step.contains(words)) && !step.contains("--as-replica");
         assert!(!reconnects || step.contains(" *[reconnects nodes]*"), "{step}");
@@ -217,6 +234,7 @@ fn dangerous_operations_are_written_only_in_the_procedures() {
         "--cluster call",
         " MONITOR",
     ];
+
     let lines = CHECKS.iter().flat_map(|check| check.runbook.lines());
     for command in lines.filter(|line| line.starts_with("   $ ")) {
         assert!(OPERATIONS.iter().all(|words| !command.contains(words)), "{command}");
@@ -227,6 +245,7 @@ fn dangerous_operations_are_written_only_in_the_procedures() {
 fn every_command_of_a_procedure_is_an_operation_of_repair_or_has_a_time_limit() {
     let commands = Vec::from_iter(PROCEDURES_PAGE.lines().filter_map(|line| line.strip_prefix("   $ ")));
     assert!(commands.len() > 15);
+
     for command in commands {
         let starts = ["redis-cluster-exporter repair ", "timeout "];
         assert!(starts.iter().any(|start| command.starts_with(start)), "{command}");
@@ -243,6 +262,7 @@ fn released_procedures_and_actions_stay() {
     const ACTIONS: &str = "configure copy_data_directory copy_rdb_file end_child_process find_volume inspect keep_stopped reconnect \
         repair_disk restart resume resume_or_start save_on_host start start_if_aof start_empty start_temporary_server \
         start_with_old_volume";
+
     let headings = HEADINGS.split(',').map(|heading| format!("\n## {heading}\n"));
     for text in headings.chain(ACTIONS.split(' ').map(|name| format!("\n| `{name}` | "))) {
         assert!(PROCEDURES_PAGE.contains(&text), "{text}");
@@ -281,11 +301,9 @@ fn every_urgent_situation_has_a_command_or_leads_to_another_finding() {
         for steps in fix.split("\n### ").filter(|part| part.contains("\n1. ")) {
             let is_exempt =
                 OUTSIDE_OF_SERVERS.contains(&steps.lines().next().unwrap()) || steps.contains(". Follow ");
-            assert!(
-                is_exempt || steps.contains("\n   $ ") || steps.contains("](procedures.md#"),
-                "{} {steps}",
-                check.code
-            );
+            let has_command = steps.contains("\n   $ ") || steps.contains("](procedures.md#");
+
+            assert!(is_exempt || has_command, "{} {steps}", check.code);
         }
     }
 }
@@ -297,8 +315,9 @@ fn reading_commands() -> BTreeSet<&'static str> {
         let command = part.trim_start_matches([' ', '$']).split(['|', '#', ';']).next().unwrap();
         let command =
             command.strip_prefix("timeout ").and_then(|it| it.split_once(' ')).map_or(command, |it| it.1);
+
         let is_left_out = CHANGING.iter().chain(&NEWER_COMMANDS).any(|words| part.contains(words));
-        // Without an address it would reach whatever server runs on this machine.
+        // Without an address, the command would reach whatever server runs on this machine.
         if command.starts_with("redis-cli ") && command.contains("PORT") && !is_left_out {
             commands.insert(command);
         }
@@ -324,11 +343,14 @@ fn fill_in(command: &str, address: &str) -> String {
 
 /// Both outputs of a shell command, and whether it ended within the time limit.
 fn run_shell(command: &str) -> (String, bool) {
+    const TIMED_OUT: i32 = 124;
+
     let output = Command::new("timeout").args(["20", "sh", "-c", command]).stdin(Stdio::null()).output();
     let output = output.expect("timeout");
+
     let output_text =
         [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    (output_text.concat(), output.status.code() != Some(124))
+    (output_text.concat(), output.status.code() != Some(TIMED_OUT))
 }
 
 /// The first line of the output that reports an invalid command.
@@ -346,18 +368,21 @@ fn find_error(output_text: &str) -> Option<&str> {
     output_text.lines().find(|line| MISTAKES.iter().any(|mistake| line.to_lowercase().contains(mistake)))
 }
 
-/// `campaign::advice` runs the others, each in its situation.
+/// `campaign::advice` runs the commands that change something, each in its situation.
 #[test]
 fn real_cluster_accepts_every_command_that_changes_nothing() {
     if !available(&server()) {
         return;
     }
+
     let cluster = Cluster::of(3, 1).boot();
     let commands: BTreeSet<_> =
         reading_commands().iter().map(|command| fill_in(command, cluster.primary(0))).collect();
     assert!(commands.len() >= 30, "{commands:#?}");
+
     for command in commands {
         let (output, has_ended) = run_shell(&command);
-        assert!(has_ended && find_error(&output).is_none(), "{command}\n{output}");
+        assert!(has_ended, "{command}\n{output}");
+        assert!(find_error(&output).is_none(), "{command}\n{output}");
     }
 }

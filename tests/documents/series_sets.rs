@@ -26,15 +26,21 @@ fn find_metrics_of_rules(path: &str) -> BTreeSet<String> {
     let groups = file.get("spec").unwrap_or(&file)["groups"].as_array().unwrap();
     // The annotations of 0.2.0 quote values of 40 more metrics. Its alerts fire without them.
     let reads_annotations = !path.starts_with("tests/released/0.2.0/");
+
     let mut metrics = BTreeSet::new();
     for rule in groups.iter().flat_map(|group| group["rules"].as_array().unwrap()) {
         metrics.extend(find_metrics(rule["expr"].as_str().unwrap()));
-        for key in ["labels", "annotations"].into_iter().filter(|_| reads_annotations) {
+        if !reads_annotations {
+            continue;
+        }
+
+        for key in ["labels", "annotations"] {
             for template in rule[key].as_object().into_iter().flat_map(|templates| templates.values()) {
                 metrics.extend(find_metrics(template.as_str().unwrap()));
             }
         }
     }
+
     assert!(!metrics.is_empty(), "{path}");
     metrics
 }
@@ -50,13 +56,16 @@ fn list_rule_files() -> Vec<String> {
 #[test]
 fn set_has_every_metric_that_a_rule_reads() {
     let of_rules = list_rule_files().into_iter().map(|path| (find_metrics_of_rules(&path), path));
-    let of_mixin = files("mixin").into_iter().filter(|path| path.ends_with(".libsonnet"));
+    let mixin_files = files("mixin").into_iter().filter(|path| path.ends_with(".libsonnet"));
+    let of_mixin = mixin_files.map(|path| (find_metrics(&read(&path)), path));
+
     let mut missing = Vec::new();
-    for (metrics, path) in of_rules.chain(of_mixin.map(|path| (find_metrics(&read(&path)), path))) {
+    for (metrics, path) in of_rules.chain(of_mixin) {
         // The mixin also has the bare prefix.
         let lacking = metrics.iter().filter(|name| !name.ends_with('_') && !SeriesSet::Rules.contains(name));
         missing.extend(lacking.map(|name| format!("{path}: {name}")));
     }
+
     assert!(missing.is_empty(), "add these to src/output/metrics/series_set.rs: {missing:#?}");
 }
 
@@ -64,8 +73,10 @@ fn set_has_every_metric_that_a_rule_reads() {
 fn set_adds_only_the_verdict_and_the_problems() {
     let read_by_rules: BTreeSet<_> =
         list_rule_files().iter().flat_map(|path| find_metrics_of_rules(path)).collect();
+
     let mut unread = find_metrics(&read("docs/reference/metrics.md"));
     unread.retain(|name| SeriesSet::Rules.contains(name) && !read_by_rules.contains(name));
+
     assert_eq!(
         Vec::from_iter(unread),
         [

@@ -28,9 +28,9 @@ fn is_free_text(word: &str) -> bool {
         "VALUE",
         "VERSION",
     ];
-    WORDS.contains(&word)
-        || ["HOST", "PORT", "ADDRESS", "_IP", "_LIST"].iter().any(|end| word.ends_with(end))
-            && word != "IMPORT"
+
+    let names_address = ["HOST", "PORT", "ADDRESS", "_IP", "_LIST"].iter().any(|end| word.ends_with(end));
+    WORDS.contains(&word) || (names_address && word != "IMPORT")
 }
 
 fn fill_in(line: &str, value: &str) -> String {
@@ -43,34 +43,37 @@ fn fill_in(line: &str, value: &str) -> String {
     pieces.collect()
 }
 
-/// The scenarios of the checks test that the values are quoted; this tests that each command keeps them so.
+/// The scenarios of the checks test that values are quoted. This test shows that no command undoes the quoting.
 #[test]
 fn no_placeholder_runs_its_value_as_a_command() {
     let mut tried = 0;
     for (line, comment) in commands() {
         // Not every interactive shell knows comments.
-        assert!(
-            !comment.split(' ').any(|word| ["NODE", "OWNER", "REPLICA", "PRIMARY"].contains(&word)),
-            "{comment}"
-        );
+        let names_node =
+            comment.split(' ').any(|word| ["NODE", "OWNER", "REPLICA", "PRIMARY"].contains(&word));
+        assert!(!names_node, "{comment}");
+
         let filled = fill_in(line, &quote_for_shell(HOSTILE));
         if filled != line {
             assert_runs_no_name(&filled);
             tried += 1;
         }
     }
+
     assert!(tried > 150, "{tried}");
 }
 
-/// The scenarios of the checks test the commands that they reach; this tests every line, also outside of the steps.
+/// The scenarios of the checks test only the commands that they reach. This test reads every line, also outside of the steps.
 #[test]
 fn every_command_is_one_program() {
+    assert!(commands().next().is_some());
+
     for (line, _) in commands() {
         assert_eq!(find_shell_syntax(line), None, "{line}");
     }
 }
 
-/// Only these forms get the options for TLS, and an IPv6 address in the notation that the program understands.
+/// Only `-h`, `--cluster` and `SEED` get the options for TLS, and an IPv6 address in the notation that the program understands.
 #[test]
 fn commands_name_nodes_in_a_form_that_works_with_tls_and_ipv6() {
     for check in CHECKS {
@@ -81,8 +84,10 @@ fn commands_name_nodes_in_a_form_that_works_with_tls_and_ipv6() {
                 assert!(arguments.starts_with("-h ") || arguments.starts_with("--cluster "), "{line}");
                 assert!(!arguments.split(' ').any(|word| word.ends_with("ADDRESS")), "{line}");
             }
+
             if line.starts_with("redis-cluster-exporter plan") || line.contains(" ok-to-stop ") {
-                assert!(line.ends_with(" SEED") && !line.contains("HOST"), "{line}");
+                assert!(line.ends_with(" SEED"), "{line}");
+                assert!(!line.contains("HOST"), "{line}");
             }
         }
     }

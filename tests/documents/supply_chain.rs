@@ -9,6 +9,7 @@ fn every_library_comes_from_the_registry() {
     let registries = deny["sources"]["allow-registry"].as_array().unwrap().iter();
     let registries: Vec<_> = registries.map(|url| format!("registry+{}", url.as_str().unwrap())).collect();
     let lock: toml::Value = toml::from_str(include_str!("../../Cargo.lock")).unwrap();
+
     let mut own = Vec::new();
     for package in lock["package"].as_array().unwrap() {
         let name = package["name"].as_str().unwrap();
@@ -21,7 +22,10 @@ fn every_library_comes_from_the_registry() {
             }
         }
     }
-    own.retain(|name| !name.strip_prefix("rce_").is_some_and(|folder| absolute("src").join(folder).is_dir()));
+
+    let is_workspace_crate =
+        |name: &str| name.strip_prefix("rce_").is_some_and(|folder| absolute("src").join(folder).is_dir());
+    own.retain(|name| !is_workspace_crate(name));
     assert_eq!(own, [env!("CARGO_PKG_NAME")]);
 }
 
@@ -31,5 +35,6 @@ fn release_program_is_stripped() {
     let manifest: toml::Value = toml::from_str(include_str!("../../Cargo.toml")).unwrap();
     let release = &manifest["profile"]["release"];
     let own = release.get("package").and_then(|packages| packages.get(env!("CARGO_PKG_NAME")));
+
     assert_eq!(own.unwrap_or(release).get("strip"), Some(&toml::Value::Boolean(true)));
 }

@@ -49,6 +49,7 @@ enum Exporter {
 fn list_pairs() -> Vec<Pair> {
     let labels =
         |check: &'static Check| AlertLabels { check, severity: check.severity, shard: "s", node: "" };
+
     let mut pairs = Vec::new();
     for symptom in CHECKS {
         for cause in list_inhibiting_checks(symptom) {
@@ -57,6 +58,8 @@ fn list_pairs() -> Vec<Pair> {
             }
         }
     }
+
+    assert!(!pairs.is_empty());
     pairs
 }
 
@@ -109,10 +112,13 @@ impl Decider {
     /// Polls for some minutes. Returns in how many of these polls the first of the checks is due.
     fn count_due(&mut self, minutes: u64, checks: &[(&'static Check, bool)]) -> u64 {
         let name = format!("{:?}", checks[0].0.code);
+
         let mut count = 0;
         for _ in 0..minutes * 60 / INTERVAL {
             let decisions = self.poll(checks);
-            count += u64::from(decisions.iter().any(|(labels, is_due)| *is_due && labels.contains(&name)));
+            if decisions.iter().any(|(labels, is_due)| *is_due && labels.contains(&name)) {
+                count += 1;
+            }
         }
         count
     }
@@ -153,14 +159,14 @@ fn record_outage(pair: Pair, exporter: Exporter, cluster: &str) -> Vec<Value> {
 
         let minute = second / 60;
         let has_symptom = SYMPTOM.contains(&minute) || RETURN.contains(&minute);
-        for (labels, is_due) in
-            decider.poll(&[(pair.symptom, has_symptom), (pair.cause, CAUSE.contains(&minute))])
-        {
+        let decisions = decider.poll(&[(pair.symptom, has_symptom), (pair.cause, CAUSE.contains(&minute))]);
+        for (labels, is_due) in decisions {
             let name = format!("rediscluster_alert{{{cluster},instance=\"{instance}\",{labels}}}");
             let values = samples.entry(name).or_insert_with(|| vec!["stale"; polls as usize]);
             values[poll as usize] = if is_due { "1" } else { "0" };
         }
     }
+
     samples.into_iter().map(|(name, values)| json!({ "series": name, "values": values.join(" ") })).collect()
 }
 
@@ -210,6 +216,7 @@ fn assert_laws(exporter: Exporter, find_deadline: fn(Pair) -> u64) {
 
     let mut rules = alerts();
     rules.retain(|rule| rule["labels"]["check"].is_string());
+
     for rule in &mut rules {
         rule["annotations"] = json!({});
     }
@@ -257,10 +264,18 @@ fn symptom_that_has_just_ended_repeats_its_end_only_after_a_long_outage() {
         if cause.alerting.needs_all_exporters {
             continue;
         }
+
         for (minutes, is_repeated) in [(1, false), (20, true)] {
             let mut decider = Decider::new();
             decider.count_due(3, &[(symptom, true), (cause, false)]);
-            while decider.count_due(1, &[(symptom, false), (cause, false)]) == 2 {}
+
+            // Waits for the end of the symptom. A minute has two polls.
+            loop {
+                let due = decider.count_due(1, &[(symptom, false), (cause, false)]);
+                if due != 2 {
+                    break;
+                }
+            }
 
             assert_eq!(decider.count_due(minutes, &[(symptom, false), (cause, true)]), 0);
             let due = decider.count_due(12, &[(symptom, false), (cause, false)]);
@@ -273,6 +288,7 @@ fn symptom_that_has_just_ended_repeats_its_end_only_after_a_long_outage() {
 fn kept_alert_inhibits_no_new_problem_and_still_gets_its_end() {
     let pairs = list_pairs();
     let mut chains = 0;
+
     for &Pair { cause, symptom: kept } in pairs.iter().filter(|it| !it.cause.alerting.needs_all_exporters) {
         for new in pairs.iter().filter(|it| it.cause.is(kept) && !cause.can_inhibit(it.symptom)) {
             let new = new.symptom;
@@ -288,6 +304,7 @@ fn kept_alert_inhibits_no_new_problem_and_still_gets_its_end() {
             chains += 1;
         }
     }
+
     assert!(chains > 10, "{chains}");
 }
 
@@ -314,5 +331,6 @@ fn all_inhibitions_but_that_of_a_blind_exporter_are_in_the_table() {
     for Pair { cause, symptom } in list_pairs() {
         assert!(others.remove(&(name(cause), name(symptom))), "{}, {}", cause.code, symptom.code);
     }
+
     assert_eq!(Vec::from_iter(others), [("ExportersDisagree".into(), "ViewIncomplete".into())]);
 }

@@ -48,20 +48,23 @@ type Pair = (String, String);
 
 /// All pairs of the inhibition rules that concern clusters.
 pub(crate) fn pairs(config: &Value) -> BTreeSet<Pair> {
-    let rules =
-        config["inhibit_rules"].as_array().expect("rules").iter().filter(|rule| !rule["equal"].is_null());
     let names = |matchers: &Value| {
         let text = matchers[0].as_str().expect("a matcher").split('"').nth(1).expect("a value").to_owned();
         text.split('|').map(|name| name.trim_start_matches("RedisCluster").to_owned()).collect::<Vec<_>>()
     };
-    let of_rule = |rule: &Value| {
-        let causes = names(&rule["source_matchers"]);
-        let effects = names(&rule["target_matchers"]);
-        causes
-            .into_iter()
-            .flat_map(move |cause| effects.clone().into_iter().map(move |name| (cause.clone(), name)))
-    };
-    rules.flat_map(of_rule).collect()
+    let rules = config["inhibit_rules"].as_array().expect("rules");
+
+    let mut pairs = BTreeSet::new();
+    for rule in rules.iter().filter(|rule| !rule["equal"].is_null()) {
+        for cause in names(&rule["source_matchers"]) {
+            for effect in names(&rule["target_matchers"]) {
+                pairs.insert((cause.clone(), effect));
+            }
+        }
+    }
+
+    assert!(!pairs.is_empty());
+    pairs
 }
 
 fn is_cluster_wide((cause, effect): &Pair) -> bool {
@@ -70,8 +73,9 @@ fn is_cluster_wide((cause, effect): &Pair) -> bool {
 
 /// In which shards the consequence must be inhibited. Causes that concern the whole cluster have no shard.
 pub(crate) fn expected(pair: &Pair) -> Vec<&'static str> {
+    let (cause, effect) = pair;
     let priority = |name: &str| alert(pair, name, "")["labels"]["priority"].as_str().map(str::to_owned);
-    if priority(&pair.1) < priority(&pair.0) {
+    if priority(effect) < priority(cause) {
         return vec![];
     }
     if is_cluster_wide(pair) {
@@ -81,12 +85,12 @@ pub(crate) fn expected(pair: &Pair) -> Vec<&'static str> {
         return vec![""];
     }
 
-    if ON_OWN_NODE.iter().any(|(cause, effects)| *cause == pair.0 && effects.contains(&pair.1.as_str())) {
+    if ON_OWN_NODE.iter().any(|(name, effects)| name == cause && effects.contains(&effect.as_str())) {
         return vec!["s1"];
     }
 
-    // Without a shard they are about something else, such as the certificate of the exporter.
-    if pair.0 == "ConnectionsRefused" && pair.1 != "NodeUnreachable" {
+    // Without a shard, these consequences are about something else, such as the certificate of the exporter.
+    if cause == "ConnectionsRefused" && effect != "NodeUnreachable" {
         return vec!["s1", OTHER_NODE];
     }
     vec!["s1", OTHER_NODE, ""]
@@ -122,6 +126,34 @@ fn with_priority(mut alert: Value, priority: &str) -> Value {
     alert
 }
 
+/// The cause and the consequences of each pair, and all of them again with consequences that are more urgent than their cause.
+fn list_alerts(pairs: &BTreeSet<Pair>) -> Value {
+    let mut alerts = Vec::new();
+    for pair in pairs {
+        let effects = SHARDS.map(|shard| alert(pair, &pair.1, shard));
+        let cause = alert(pair, &pair.0, shard_of_cause(pair));
+        alerts.extend(effects.clone());
+        alerts.push(cause.clone());
+
+        alerts.extend(effects.map(|effect| with_priority(effect, "P1")));
+        alerts.push(with_priority(cause, "P2"));
+    }
+    alerts.into()
+}
+
+/// The shards in which the consequence of a pair is among the `inhibited` alerts.
+fn find_shards(pair: &Pair, inhibited: &[Value]) -> Vec<&'static str> {
+    let is_inhibited = |shard: &&str| {
+        let mut wanted = alert(pair, &pair.1, shard)["labels"].clone();
+        if shard.is_empty() {
+            wanted.as_object_mut().expect("labels").remove("redis_shard");
+        }
+        inhibited.iter().any(|alert| alert["labels"] == wanted)
+    };
+
+    SHARDS.into_iter().filter(is_inhibited).collect()
+}
+
 /// Starts Alertmanager with the example file, sends all alerts, and returns the shards in which the consequence of each pair
 /// is inhibited. It waits until `is_complete`, because Alertmanager learns of the causes a moment later.
 pub(crate) fn inhibited_shards(
@@ -134,6 +166,7 @@ pub(crate) fn inhibited_shards(
     // Nothing is notified.
     let text = config.replace("http://", "http://127.0.0.1:9/");
     fs::write(dir.path().join("alertmanager.yml"), text).expect("configuration");
+
     let address = format!("127.0.0.1:{}", free_port());
     let mut alertmanager = Command::new(program)
         .current_dir(dir.path())
@@ -144,29 +177,17 @@ pub(crate) fn inhibited_shards(
         .spawn()
         .expect("the program starts");
     await_that("Alertmanager is ready", || request(&address, "GET", "/-/ready", "").is_some());
-    let alerts = pairs.iter().flat_map(|pair| {
-        let effects = SHARDS.iter().map(|shard| alert(pair, &pair.1, shard));
-        let cause = alert(pair, &pair.0, shard_of_cause(pair));
-        let urgent = effects.clone().map(|effect| with_priority(effect, "P1"));
-        let urgent = urgent.chain([with_priority(cause.clone(), "P2")]).collect::<Vec<_>>();
-        effects.chain([cause]).chain(urgent)
-    });
-    request(&address, "POST", "/api/v2/alerts", &Value::from_iter(alerts).to_string()).expect("accepted");
+
+    request(&address, "POST", "/api/v2/alerts", &list_alerts(pairs).to_string()).expect("accepted");
+
     let mut found = BTreeMap::new();
     for _ in 0..50 {
         let body =
             request(&address, "GET", "/api/v2/alerts?active=false&silenced=false", "").expect("alerts");
         let inhibited: Value = serde_json::from_str(&body).expect("JSON");
         let inhibited = inhibited.as_array().expect("a list");
-        let is_inhibited = |pair: &Pair, shard: &str| {
-            let mut wanted = alert(pair, &pair.1, shard)["labels"].clone();
-            if shard.is_empty() {
-                wanted.as_object_mut().expect("labels").remove("redis_shard");
-            }
-            inhibited.iter().any(|alert| alert["labels"] == wanted)
-        };
-        let shards = |pair: &Pair| SHARDS.into_iter().filter(|shard| is_inhibited(pair, shard)).collect();
-        found = pairs.iter().map(|pair| (pair.clone(), shards(pair))).collect();
+
+        found = pairs.iter().map(|pair| (pair.clone(), find_shards(pair, inhibited))).collect();
         if is_complete(&found) {
             for alert in inhibited {
                 let cluster = alert["labels"]["redis_cluster"].as_str().expect("a name");
@@ -176,6 +197,7 @@ pub(crate) fn inhibited_shards(
         }
         std::thread::sleep(Duration::from_millis(100));
     }
+
     end(&mut alertmanager);
     found
 }
@@ -184,12 +206,14 @@ pub(crate) fn inhibited_shards(
 fn request(address: &str, method: &str, path: &str, body: &str) -> Option<String> {
     let mut stream = TcpStream::connect(address).ok()?;
     stream.set_read_timeout(Some(Duration::from_secs(10))).ok()?;
+
     let length = body.len();
     write!(
         stream,
         "{method} {path} HTTP/1.0\r\nHost: {address}\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}"
     )
     .ok()?;
+
     let text = std::io::read_to_string(stream).ok()?;
     let (head, body) = text.split_once("\r\n\r\n")?;
     (head.split(' ').nth(1)? == "200").then(|| body.to_owned())

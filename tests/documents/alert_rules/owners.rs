@@ -75,13 +75,16 @@ impl PromtoolTest {
             if metric == "alert" {
                 labels += &format!(",check={check:?}");
             }
+
             let series = format!("rediscluster_{metric}{{{labels}}}");
             self.series.push(json!({ "series": series, "values": format_samples(timeline, 4) }));
         }
+
         for (minute, alerts) in *wanted {
             let samples = alerts.split_whitespace().map(|alert| {
                 let together = if alert.ends_with('+') { ",together=\"true\"" } else { "" };
-                json!({ "labels": format!("{{{cluster}{}{together}}}", format_owner(alert.trim_matches(['-', '+']))), "value": 1 })
+                let owner = format_owner(alert.trim_matches(['-', '+']));
+                json!({ "labels": format!("{{{cluster}{owner}{together}}}"), "value": 1 })
             });
             let firing =
                 format!("ALERTS{{alertname=\"RedisCluster{alert}\",alertstate=\"firing\",{cluster}}}");
@@ -104,11 +107,13 @@ fn format_owner(owner: &str) -> String {
 
 fn run_promtool(names: &[&str], test: &Value) {
     let Some(promtool) = installed_program("RCE_PROMTOOL", "promtool") else { return };
+
     let directory = tempfile::tempdir().unwrap();
     let mut rules = alerts();
     rules.retain(|rule| names.iter().any(|name| rule["alert"] == format!("RedisCluster{name}")));
     let rules = json!({ "groups": [{ "name": "owners", "rules": rules }] });
     fs::write(directory.path().join("rules.json"), rules.to_string()).unwrap();
+
     let file = directory.path().join("test.json");
     let text =
         json!({ "rule_files": ["rules.json"], "evaluation_interval": test["interval"], "tests": [test] });
@@ -123,13 +128,24 @@ fn alerts_have_the_labels_that_exporters_report_now() {
         ("NodeFailed", "node_failed"),
         ("ClusterUnreachable", "cluster_unreachable"),
     ];
+
     let mut test = PromtoolTest::default();
     for (alert, check) in checks {
-        OF_ALL_CHECKS.iter().for_each(|case| test.add_case(alert, check, case));
+        for case in OF_ALL_CHECKS {
+            test.add_case(alert, check, case);
+        }
     }
-    checks[..2].iter().for_each(|(alert, check)| test.add_case(alert, check, &OF_ORDINARY_CHECKS));
-    OF_UNREACHABLE.iter().for_each(|case| test.add_case(checks[2].0, checks[2].1, case));
-    OF_PROMETHEUS.iter().for_each(|(alert, case)| test.add_case(alert, "", case));
+    let [ordinary @ .., (unreachable_alert, unreachable_check)] = checks;
+    for (alert, check) in ordinary {
+        test.add_case(alert, check, &OF_ORDINARY_CHECKS);
+    }
+    for case in OF_UNREACHABLE {
+        test.add_case(unreachable_alert, unreachable_check, case);
+    }
+    for (alert, case) in OF_PROMETHEUS {
+        test.add_case(alert, "", case);
+    }
+
     let names = checks.iter().map(|(alert, _)| *alert).chain(OF_PROMETHEUS.iter().map(|(alert, _)| *alert));
     let test =
         json!({ "interval": "15s", "input_series": test.series, "promql_expr_test": test.expectations });
@@ -149,6 +165,7 @@ fn handover_of_a_cluster_with_an_owner_is_planned() {
         "promql_expr_test": [{ "expr": "count by (redis_owner, planned) (ALERTS)", "eval_time": "1m",
             "exp_samples": [{ "labels": r#"{redis_owner="x",planned="true"}"#, "value": 1 }] }],
     });
+
     run_promtool(&["FailoverHappened"], &test);
 }
 
@@ -168,9 +185,11 @@ fn memory_limit_of_an_exporter_that_is_gone_does_not_count() {
             series.push(json!({ "series": name, "values": values }));
         }
     }
+
     let counts = [("20m", 1), ("22m", 0)].map(|(time, count)| {
         json!({ "expr": "count(ALERTS) or vector(0)", "eval_time": time, "exp_samples": [{ "labels": "{}", "value": count }] })
     });
+
     run_promtool(
         &["MemoryFullSoon"],
         &json!({ "interval": "1m", "input_series": series, "promql_expr_test": counts }),
@@ -180,13 +199,11 @@ fn memory_limit_of_an_exporter_that_is_gone_does_not_count() {
 #[test]
 fn every_rule_about_a_cluster_keeps_its_owner() {
     for rule in alerts() {
-        let is_about_cluster =
-            rule["annotations"]["description"].as_str().unwrap().contains("$labels.redis_cluster");
-        assert_eq!(
-            rule["expr"].as_str().unwrap().replace(' ', "").contains("redis_owner,redis_environment"),
-            is_about_cluster,
-            "{rule}"
-        );
+        let description = rule["annotations"]["description"].as_str().unwrap();
+        let is_about_cluster = description.contains("$labels.redis_cluster");
+        let expr = rule["expr"].as_str().unwrap().replace(' ', "");
+
+        assert_eq!(expr.contains("redis_owner,redis_environment"), is_about_cluster, "{rule}");
     }
 }
 

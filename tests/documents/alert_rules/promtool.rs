@@ -5,11 +5,17 @@ use redis_cluster_exporter::generated::alert_name;
 
 /// The tests in promtool's format.
 pub(crate) fn health_tests() -> String {
-    let (mut series, mut cases) = (String::new(), String::new());
+    let mut series = String::new();
+    let mut cases = String::new();
+
     for check in CHECKS {
-        let (name, code, summary) = (alert_name(check), check.code, check.summary);
-        let (priority, severity) = (check.severity.as_str(), check.severity.alert_severity());
+        let name = alert_name(check);
+        let code = check.code;
+        let summary = check.summary;
+        let priority = check.severity.as_str();
+        let severity = check.severity.alert_severity();
         let labels = format!(r#"instance="rce:19121",redis_cluster="orders",check="{code}""#);
+
         series += &format!(
             r#"
       - {{ series: 'rediscluster_alert{{{labels},priority="{priority}",severity="{severity}"}}', values: 1 0 }}
@@ -24,6 +30,7 @@ pub(crate) fn health_tests() -> String {
             runbook_url: "http://rce:19121/runbooks/{code}", status_url: "http://rce:19121/clusters/orders" }} }}] }}"#
         );
     }
+
     format!(
         "# Generated from tests/documents/alert_rules/promtool.rs by `make docs`. Do not edit.
 rule_files: [../health.rules.yml]

@@ -94,6 +94,8 @@ fn render(alerts: &[Value]) -> Vec<Message> {
         let (title, text) = message.split_once('\n').unwrap();
         messages.push(Message { title: title.to_owned(), text: text.to_owned() });
     }
+
+    assert_eq!(messages.len(), TEMPLATES.len());
     messages
 }
 
@@ -101,7 +103,7 @@ fn render(alerts: &[Value]) -> Vec<Message> {
 fn resolution_leads_with_the_alert_that_ended_last() {
     let older = resolved("Ended at 10:11.", "Record 1111.", "10:15");
     let newer = resolved("Ended at 10:22.", "Record 2222.", "10:25");
-    // It has expired with its last text.
+    // This alert has expired with its last text.
     let mut older_with_step = older.clone();
     older_with_step["annotations"]["first_step"] = json!("Start it.");
 
@@ -109,7 +111,8 @@ fn resolution_leads_with_the_alert_that_ended_last() {
         for Message { text, .. } in render(&alerts) {
             let (first, others) = text.split_once("Also resolved in orders: ").unwrap();
             assert!(first.contains("Ended at 10:22. Record 2222."), "{text}");
-            assert!(others.starts_with("Ended at 10:11.") && !text.contains("1111"), "{text}");
+            assert!(others.starts_with("Ended at 10:11."), "{text}");
+            assert!(!text.contains("1111"), "{text}");
         }
     }
 }
@@ -122,11 +125,9 @@ fn ended_problem_is_neither_called_nor_counted_as_firing() {
         assert_eq!(title, "P2 orders: Node a has failed. (and 1 more)");
         let (_, after_firing) = text.split_once("Also firing in orders: Node b has failed.").unwrap();
         assert!(after_firing.contains("Also in orders: Ended at 10:16."), "{text}");
-        assert_eq!(
-            text.starts_with("2 firing, 1 ending, 0 resolved\n"),
-            template == "pagerduty.text",
-            "{text}"
-        );
+
+        let has_counts = text.starts_with("2 firing, 1 ending, 0 resolved\n");
+        assert_eq!(has_counts, template == "pagerduty.text", "{text}");
     }
 }
 
@@ -170,6 +171,7 @@ fn cluster_that_replies_again_is_not_listed_as_unreachable() {
             assert!(text.contains(line), "{text}");
         }
     }
+
     for Message { title, .. } in render(&alerts[..2]) {
         assert_eq!(title, "P2: Many clusters were unreachable at once.");
     }

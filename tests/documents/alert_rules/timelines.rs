@@ -220,7 +220,9 @@ fn minutes(timeline: &str) -> impl Iterator<Item = char> {
 
 /// The samples of a timeline in promtool's notation.
 pub(super) fn format_samples(timeline: &str, per_minute: usize) -> String {
-    let (mut samples, mut value) = (Vec::new(), "stale");
+    let mut samples = Vec::new();
+    let mut value = "stale";
+
     for minute in minutes(timeline) {
         value = match minute {
             '0' => "0",
@@ -250,6 +252,7 @@ impl PromtoolTest {
         let place = format!("redis_cluster={cluster:?},check={check:?}{shard}");
         let instance = format!("instance=\"{source}, {cluster}\"");
         let of_b = format!("instance=\"b, {cluster}\",redis_cluster={cluster:?}");
+
         let names = match source {
             "alert" => return self.expect(&format!("{place},planned=\"\""), timeline.trim(), per_minute),
             "planned" => {
@@ -270,8 +273,10 @@ impl PromtoolTest {
                 format!("rediscluster_exporter_build_info{{{instance},version={version:?}}}"),
             ],
         };
+
         let values = format_samples(timeline.trim(), per_minute);
         self.series.extend(names.iter().map(|name| json!({ "series": name, "values": values })));
+
         if FAILOVER.contains(&check) && ["a", "b"].contains(&source) {
             let name = format!("rediscluster_alert_planned{{{instance},{place}}}");
             let values = format_samples(&timeline.trim().replace('1', "0"), per_minute);
@@ -293,22 +298,34 @@ impl PromtoolTest {
 #[test]
 fn alerts_follow_the_decisions_at_intervals_of_5_15_and_60_seconds() {
     let Some(promtool) = installed_program("RCE_PROMTOOL", "promtool") else { return };
+
     let directory = tempfile::tempdir().unwrap();
     let mut rules = alerts();
     rules.retain(|rule| CASES.iter().flat_map(|case| case.1).any(|check| rule["labels"]["check"] == *check));
     // Texts have tests of their own.
-    rules.iter_mut().for_each(|rule| rule["annotations"] = json!({}));
+    for rule in &mut rules {
+        rule["annotations"] = json!({});
+    }
     let rules = json!({ "groups": [{ "name": "health", "rules": rules }] }).to_string();
+
     // Some rulers do not store the series ALERTS.
     for (seconds, alerts) in [(5, "ALERTS"), (15, "ALERTS"), (60, "ALERTS"), (60, "no_series")] {
         fs::write(directory.path().join("rules.json"), rules.replace("ALERTS", alerts)).unwrap();
+
+        let mut cases = CASES.to_vec();
+        if seconds < 60 {
+            cases.push(WITH_FREQUENT_SCRAPES);
+        }
+
         let mut test = PromtoolTest::default();
-        for (name, checks, rows) in CASES.iter().chain((seconds < 60).then_some(&WITH_FREQUENT_SCRAPES)) {
-            for check in *checks {
-                rows.iter()
-                    .for_each(|row| test.add_row(&format!("{name} ({check})"), check, row, 60 / seconds));
+        for (name, checks, rows) in cases {
+            for check in checks {
+                for row in rows {
+                    test.add_row(&format!("{name} ({check})"), check, row, 60 / seconds);
+                }
             }
         }
+
         let interval = format!("{seconds}s");
         let test = json!({ "interval": interval, "input_series": test.series, "promql_expr_test": test.expectations });
         let text = json!({ "rule_files": ["rules.json"], "evaluation_interval": interval, "tests": [test] });

@@ -14,6 +14,7 @@ use crate::common::config_example::config_keys;
 pub(crate) fn update(document: &str) -> String {
     let head = ["Question", "What the checks look for", "Checks with priority P1"];
     let mut text = replace_block(document, "# Alerts", &table(head, QUESTIONS.iter().map(question_row)));
+
     for question in &QUESTIONS {
         let (before, section) = text.split_once(&format!("## {}", question.text)).expect(question.text);
         let old = section.lines().find(|line| line.starts_with("<!-- checks: ")).expect(question.text);
@@ -22,10 +23,12 @@ pub(crate) fn update(document: &str) -> String {
         text = format!("{before}## {}{section}", question.text);
     }
     text = rce_output::generators::write_check_tables(&text, &[Default::default()]);
+
     let causes = CHECKS.into_iter().filter(|check| !check.explains.is_empty());
     let inhibited = causes.map(|cause| [codes([cause.code]), codes(cause.explains)]);
     let inhibited = table(["While this check fires", "the alerts of these checks are not sent"], inhibited);
     text = replace_block(&text, "## Inhibition", &inhibited);
+
     let head = ["Alert", "Priority", "Hold", "Meaning", "First action"];
     replace_block(&text, "### Alerts about the exporter", &table(head, exporter_alerts()))
 }
@@ -64,6 +67,7 @@ fn exporter_alerts() -> Vec<[String; 5]> {
             first.to_uppercase() + rest.trim(),
         ]
     };
+
     rules.iter().filter(|rule| rule["alert"].is_string()).map(row).collect()
 }
 
@@ -71,16 +75,18 @@ fn exporter_alerts() -> Vec<[String; 5]> {
 #[test]
 fn document_has_one_row_for_each_check() {
     let document = update(include_str!("../../../docs/reference/alerts.md"));
+
     for check in CHECKS {
         let rows = document.matches(&format!("| [{}](", alert_name(check))).count();
         assert_eq!(rows, 1, "rows of {} in the document", check.code);
     }
 }
 
-/// `docs/reference/configuration.md` has no table of them.
+/// `docs/reference/configuration.md` has no table of the thresholds.
 #[test]
 fn document_lists_every_threshold() {
     let document = update(include_str!("../../../docs/reference/alerts.md"));
+
     for key in config_keys() {
         let Some(name) = key.path.strip_prefix("defaults.limits.") else { continue };
         assert!(document.contains(&format!("`{name}`")), "{name}");
@@ -90,11 +96,13 @@ fn document_lists_every_threshold() {
 #[test]
 fn rows_have_the_limits_and_defaults_of_the_example_configuration() {
     let keys = config_keys();
+
     for check in CHECKS {
         let limits = keys.iter().filter(|key| key.checks.contains(&check.code)).map(|key| {
             let name = key.path.trim_start_matches("defaults.").trim_start_matches("limits.");
             key.default.as_ref().map_or_else(|| format!("`{name}`"), |value| format!("`{name}` {value}"))
         });
+
         assert_eq!(list_default_cells(check)[4], Vec::from_iter(limits).join(", "), "{}", check.code);
     }
 }

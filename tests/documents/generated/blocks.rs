@@ -5,6 +5,7 @@ pub(crate) fn replace_block(document: &str, heading: &str, block: &str) -> Strin
     let mut lines = document.lines();
     let mut before: Vec<&str> = Vec::new();
     let mut replaced = "";
+
     for line in lines.by_ref() {
         let is_below = before.contains(&heading);
         assert!(!(is_below && line.starts_with('#')), "nothing to replace below {heading}");
@@ -15,6 +16,7 @@ pub(crate) fn replace_block(document: &str, heading: &str, block: &str) -> Strin
         before.push(line);
     }
     assert!(!replaced.is_empty(), "no {heading}");
+
     let is_table = replaced.starts_with('|');
     let mut after: Vec<&str> = lines
         .skip_while(|line| if is_table { line.starts_with('|') } else { !line.starts_with("```") })
@@ -22,6 +24,7 @@ pub(crate) fn replace_block(document: &str, heading: &str, block: &str) -> Strin
     if !is_table {
         after.remove(0);
     }
+
     [before, block.lines().collect(), after].concat().join("\n") + "\n"
 }
 
@@ -42,6 +45,7 @@ pub(crate) fn codes<T: AsRef<str>>(words: impl IntoIterator<Item = T>) -> String
 fn replaces_only_the_first_block_below_the_heading() {
     let document = "# A\n| a |\n\n## B\ntext\n\n| b |\n| b |\n\n| c |\n";
     assert_eq!(replace_block(document, "## B", "| new |"), "# A\n| a |\n\n## B\ntext\n\n| new |\n\n| c |\n");
+
     let document = "# A\n```sh\n| a |\n```\nend\n";
     assert_eq!(replace_block(document, "# A", "```\nb\n```\n"), "# A\n```\nb\n```\nend\n");
 }

@@ -27,15 +27,18 @@ const LIMITS: &str = "defaults.limits.";
 pub(crate) fn update(document: &str) -> String {
     let keys = config_keys();
     let flags = flags();
+
     let mut text = document.to_owned();
     for (heading, prefix) in SECTIONS {
         let is_here = |key: &&ConfigKey| key.path.starts_with(prefix) && !key.path.starts_with(LIMITS);
         let rows = keys.iter().filter(is_here).map(|key| row(key, prefix, &flags));
         text = replace_block(&text, heading, &table(["Key", "Default", "Meaning"], rows));
     }
+
     for flag in flags {
         assert!(text.contains(&format!("`--{flag}")), "the text must mention --{flag}, which sets no key");
     }
+
     let messages = LOG_MESSAGES.iter().map(|(name, meaning)| [format!("`{name}`"), (*meaning).to_owned()]);
     replace_block(&text, "### Log messages", &table(["`event`", "Meaning"], messages))
 }
@@ -50,20 +53,23 @@ pub(crate) fn update_commands(document: &str) -> String {
 
 fn row(key: &ConfigKey, prefix: &str, flags: &[String]) -> [String; 3] {
     let name = key.path.strip_prefix(prefix).unwrap_or(&key.path);
-    // A check's name is an example there.
+    // The name of the check in this key is only an example.
     let name = name.replace("checks.config_risky", "checks.CHECK");
     let shown = if prefix == "defaults." { name } else { format!("{prefix}{name}") };
-    let default = key.default.as_ref().map_or_else(|| "-".to_owned(), |value| format!("`{value}`"));
+
     let mut first = format!("`{}`", shown.trim_start_matches("clusters."));
     if let Some(flag) = flags.iter().find(|flag| key_of_flag(flag) == key.path) {
         first += &format!("<br>`--{flag}`");
     }
+
     let checks: Vec<&str> = key.checks.clone();
     let mut meaning = if checks.is_empty() { String::new() } else { format!("`{}`: ", checks.join("`, `")) };
     meaning += first_sentence(&key.meaning);
     if let Some(variable) = key.variable() {
         meaning += &format!("<br>`{variable}`");
     }
+
+    let default = key.default.as_ref().map_or_else(|| "-".to_owned(), |value| format!("`{value}`"));
     [first, default, meaning]
 }
 
@@ -101,9 +107,11 @@ fn command_rows(parent: &str, command: &Command) -> Vec<[String; 2]> {
     if !below.is_empty() {
         return below.into_iter().flat_map(|command| command_rows(&format!("{name} "), command)).collect();
     }
+
     let own = command.get_arguments().filter(|flag| flag.get_long().is_some() && !flag.is_global_set());
     let flags: String = own.filter_map(Arg::get_long).map(|flag| format!("<br>`--{flag}`")).collect();
     let arguments: String = command.get_positionals().map(format_argument).collect();
+
     let about = command.get_long_about().or(command.get_about()).map(ToString::to_string);
     let about = about.unwrap_or_default().replace("\n\n", ". ");
     vec![[format!("`{name}{arguments}`{flags}"), about]]
@@ -116,8 +124,10 @@ fn every_environment_variable_is_known() {
         let Some(variable) = key.variable() else { continue };
         let seeds = format!("{PREFIX}CLUSTER__SEEDS");
         let environment = [(seeds, "127.0.0.1:1".to_owned()), (variable.clone(), key.plain_value())].into();
+
         let errors = config::load(&Sources { environment, ..Sources::default() }).err();
         let errors = errors.map(|errors| errors.to_string()).unwrap_or_default();
+
         assert!(!errors.contains("unknown"), "{variable}: {errors}");
     }
 }

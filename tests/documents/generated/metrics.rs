@@ -15,11 +15,12 @@ const COMMON_LABELS: [&str; 2] = ["redis_cluster", "redis_node"];
 
 /// The document with current tables.
 pub(crate) fn update(document: &str) -> String {
-    let tables =
-        METRIC_GROUPS.map(|(title, rows)| (format!("## {title}"), table(HEAD, rows.iter().map(row))));
-    let own = ("## The exporter itself".to_owned(), own_metrics());
-    let replace = |text: String, (heading, table): (String, String)| replace_block(&text, &heading, &table);
-    tables.into_iter().chain([own]).fold(document.to_owned(), replace)
+    let mut text = document.to_owned();
+    for (title, rows) in METRIC_GROUPS {
+        text = replace_block(&text, &format!("## {title}"), &table(HEAD, rows.iter().map(row)));
+    }
+
+    replace_block(&text, "## The exporter itself", &own_metrics())
 }
 
 fn row(metric: &Metric) -> [String; 5] {
@@ -29,6 +30,7 @@ fn row(metric: &Metric) -> [String; 5] {
     };
     let labels = metric.labels().into_iter().filter(|label| !COMMON_LABELS.contains(label));
     let name = metric.full_name();
+
     [format!("`{name}`"), kind.to_owned(), name_set(&name), codes(labels), metric.help_text()]
 }
 
@@ -42,19 +44,23 @@ fn own_metrics() -> String {
     let metrics = ExporterMetrics::new(["c".into()], MonotonicTime::default());
     metrics.count_request("/", 200);
     metrics.set_web_config_reload(&Arc::new(LastReload::new(MonotonicTime::default())));
+
     // The number of tasks exists only within a runtime.
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     let text = runtime.block_on(async { metrics.encode(None, WallClock::default()) });
+
     let rows = text.split("# HELP ").skip(1).map(|family| {
         let mut lines = family.lines();
         let (_, help) = lines.next().and_then(|line| line.split_once(' ')).expect("a help text");
         let mut lines = lines.skip_while(|line| !line.starts_with("# TYPE "));
         let kind = lines.next().and_then(|line| line.rsplit_once(' ')).expect("a type").1;
+        let kind = if kind == "info" { "gauge" } else { kind };
+
         let sample = lines.find(|line| !line.starts_with('#')).expect("a sample");
         let series = sample.rsplit_once(' ').expect("a value").0;
         let (name, labels) = series.split_once('{').unwrap_or((series, ""));
         let labels = labels.split(',').filter_map(|pair| Some(pair.split_once('=')?.0));
-        let kind = if kind == "info" { "gauge" } else { kind };
+
         [
             format!("`{name}`"),
             kind.to_owned(),

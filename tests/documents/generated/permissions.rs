@@ -11,6 +11,7 @@ use super::blocks::{replace_block, table};
 pub(crate) fn update(document: &str) -> String {
     let mut text =
         replace_block(document, "## Create the user on all nodes at once", &shell_commands("'>PASSWORD'"));
+
     for (servers, since) in ACL_SERVERS {
         let block = format!("```\n{}\n```", acl_line(since));
         text = replace_block(&text, &format!("### {servers}"), &block);
@@ -19,6 +20,7 @@ pub(crate) fn update(document: &str) -> String {
         let block = format!("```\n{}\n```", acl_line_without_settings(since));
         text = replace_block(&text, &format!("### {servers}, without CONFIG GET"), &block);
     }
+
     let mut costs = Vec::new();
     for check in CHECKS {
         let Some(row) = check.inputs.without_settings else { continue };
@@ -28,6 +30,7 @@ pub(crate) fn update(document: &str) -> String {
     costs.sort();
     let costs = table(["Check", "Still finds", "When its result is unknown"], costs);
     text = replace_block(&text, "## Without CONFIG GET", &costs);
+
     let head = ["Command", "Needed", "Sent", "Servers", "ACL rule", "Without it", "Label `probe`"];
     replace_block(&text, "## All commands", &table(head, COMMANDS.iter().map(row)))
 }
@@ -51,9 +54,11 @@ fn shell_commands(password: &str) -> String {
     let (_, redis_7_0) = ACL_SERVERS[1];
     let line = acl_line(redis_7_0);
     let (_, rules) = line.split_once(" -@all ").expect("rules after -@all");
+
     let quote = |rule: &str| if rule.contains('|') { format!("'{rule}'") } else { rule.to_owned() };
     let rules: Vec<String> = rules.split(' ').map(quote).collect();
     let rules: Vec<String> = rules.chunks(7).map(|rules| rules.join(" ")).collect();
+
     format!(
         "```sh\n\
          redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on {password} resetchannels \\\n  {}\n\
@@ -77,12 +82,20 @@ fn row(command: &Command) -> [String; 7] {
         }
         Frequency::OnDemand => "for open slots, and to count all keys of a primary",
     };
+
     let words = match command.args {
         [name, part, _, _, _, ..] => format!("{name} {part} …"),
         words => words.join(" "),
     };
     let rule = if command.acl_rule.is_empty() { "-".to_owned() } else { format!("`{}`", command.acl_rule) };
-    let texts = [need, sent, command.since].map(str::to_owned);
-    let [need, sent, since] = texts;
-    [words, need, sent, since, rule, command.if_denied.to_owned(), format!("`{}`", command.name)]
+
+    [
+        words,
+        need.to_owned(),
+        sent.to_owned(),
+        command.since.to_owned(),
+        rule,
+        command.if_denied.to_owned(),
+        format!("`{}`", command.name),
+    ]
 }

@@ -147,10 +147,12 @@ impl Question {
 #[test]
 fn every_check_belongs_to_exactly_one_question() {
     let listed: Vec<&str> = QUESTIONS.iter().flat_map(|question| question.codes).copied().collect();
+
     for check in CHECKS {
         let count = listed.iter().filter(|code| **code == check.code).count();
         assert_eq!(count, 1, "list {} exactly once in QUESTIONS", check.code);
     }
+
     for code in listed {
         assert!(CHECKS.iter().any(|check| check.code == code), "QUESTIONS lists {code}, which is no check");
     }

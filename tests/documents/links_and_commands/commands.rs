@@ -12,6 +12,7 @@ const PROGRAM: &str = "redis-cluster-exporter";
 pub(crate) fn command_problem(command: &str) -> Option<String> {
     let words = split_words(command);
     let name = words.first()?.rsplit('/').next()?;
+
     let is_ok = match name {
         PROGRAM => return exporter_problem(&words[1..]),
         "docker" => {
@@ -27,6 +28,7 @@ pub(crate) fn command_problem(command: &str) -> Option<String> {
         flag if flag.starts_with("--") && flag.contains('.') => is_flag(flag),
         _ => true,
     };
+
     (!is_ok).then(|| format!("this does not exist: {command}"))
 }
 
@@ -39,6 +41,7 @@ fn exporter_problem(arguments: &[String]) -> Option<String> {
         "OPTIONS" => "--dry-run".to_owned(),
         _ => word.clone(),
     };
+
     let error = Cli::try_parse_from(std::iter::once(PROGRAM.to_owned()).chain(own.map(fill_in))).err()?;
     let is_help = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion);
     (!is_help).then(|| format!("{arguments:?}: {error}"))
@@ -68,15 +71,17 @@ fn is_placeholder(word: &str) -> bool {
 fn split_words(command: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut quote = None;
+
     for c in command.chars() {
         match (quote, c) {
             (Some(open), _) if c == open => quote = None,
             (None, '"' | '\'') => quote = Some(c),
             (None, '#') if words.last().is_some_and(String::is_empty) => break,
             (None, ' ') => words.push(String::new()),
-            _ => words.last_mut().into_iter().for_each(|word| word.push(c)),
+            _ => words.last_mut().unwrap().push(c),
         }
     }
+
     words.retain(|word| !word.is_empty());
     words
 }
@@ -94,6 +99,7 @@ fn finds_commands_that_do_not_exist() {
     ] {
         assert_eq!(command_problem(good), None, "{good}");
     }
+
     for bad in [
         "make nothing",
         "redis-cluster-exporter --no-such-flag",

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
@@ -30,10 +31,16 @@ pub(crate) fn absolute(path: impl AsRef<Path>) -> PathBuf {
 }
 
 /// All documents of the repository.
-pub(crate) fn all_documents() -> Vec<Document> {
+pub(crate) fn all_documents() -> &'static [Document] {
+    static DOCUMENTS: LazyLock<Vec<Document>> = LazyLock::new(read_documents);
+    &DOCUMENTS
+}
+
+fn read_documents() -> Vec<Document> {
     let files = files_below(&absolute(""));
     let paths = files.iter().filter(|path| path.extension().is_some_and(|ending| ending == "md"));
     let documents: Vec<Document> = paths.map(|path| Document::read(path)).collect();
+
     assert!(documents.len() > 50, "only {} documents were found", documents.len());
     documents
 }
@@ -56,20 +63,14 @@ impl Document {
     fn parse(&mut self, text: &str) {
         let mut heading: Option<String> = None;
         let mut block: Option<(String, String)> = None;
+
         for event in Parser::new_ext(text, Options::ENABLE_TABLES) {
             match event {
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
                     self.links.push(dest_url.into_string());
                 }
                 Event::Start(Tag::Heading { .. }) => heading = Some(String::new()),
-                Event::End(TagEnd::Heading(_)) => {
-                    let name = anchor(&heading.take().unwrap_or_default());
-                    // The second heading of the same name gets a number.
-                    let number =
-                        (1..).map(|n| format!("{name}-{n}")).find(|name| !self.anchors.contains(name));
-                    let is_new = self.anchors.insert(name);
-                    self.anchors.extend(number.filter(|_| !is_new));
-                }
+                Event::End(TagEnd::Heading(_)) => self.add_anchor(&heading.take().unwrap_or_default()),
                 Event::Start(Tag::CodeBlock(kind)) => {
                     let language = match kind {
                         CodeBlockKind::Fenced(language) => language.into_string(),
@@ -94,6 +95,16 @@ impl Document {
                 _ => {}
             }
         }
+    }
+
+    fn add_anchor(&mut self, heading: &str) {
+        let mut name = anchor(heading);
+
+        // The second heading of the same name gets a number.
+        if self.anchors.contains(&name) {
+            name = (1..).map(|n| format!("{name}-{n}")).find(|name| !self.anchors.contains(name)).unwrap();
+        }
+        self.anchors.insert(name);
     }
 
     /// All commands: inline code, and the lines of shell blocks without prompt and output.
@@ -121,8 +132,10 @@ fn anchor(heading: &str) -> String {
 #[test]
 fn parses_links_anchors_and_commands() {
     let mut document = Document::default();
+
     document
         .parse("# A `b`, c\n[x](y.md#z)\n\n```console\n$ one \\\n  two\noutput\n```\n# A b c\n`make it`\n");
+
     assert_eq!(document.links, ["y.md#z"]);
     assert_eq!(Vec::from_iter(&document.anchors), ["a-b-c", "a-b-c-1"]);
     assert_eq!(document.commands(), ["b", "make it", "one    two"]);

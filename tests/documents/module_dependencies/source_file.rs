@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
@@ -27,8 +28,14 @@ impl SourceFile {
             .split('/')
             .filter(|name| *name != "lib")
             .map(str::to_owned);
-        let (paths, texts, code) = Default::default();
-        let mut file = Self { name: name.to_owned(), module: module.collect(), paths, texts, code };
+        let mut file = Self {
+            name: name.to_owned(),
+            module: module.collect(),
+            paths: Vec::new(),
+            texts: Vec::new(),
+            code: String::new(),
+        };
+
         file.add_tokens(source.parse().unwrap_or_else(|error| panic!("{name}: {error}")), &[]);
         file
     }
@@ -38,27 +45,35 @@ impl SourceFile {
         let mut own = Vec::new();
         for (line, path) in &self.paths {
             let levels = path.iter().take_while(|name| *name == "super").count();
-            let absolute = match path[0].as_str() {
+            let absolute: Vec<String> = match path[0].as_str() {
                 "crate" => self.module.iter().take(1).chain(&path[1..]).cloned().collect(),
                 "super" => {
                     [&self.module[..self.module.len().saturating_sub(levels)], &path[levels..]].concat()
                 }
                 _ => continue,
             };
-            own.extend((path.len() > 1 && !absolute.is_empty()).then_some((*line, absolute)));
+
+            if path.len() > 1 && !absolute.is_empty() {
+                own.push((*line, absolute));
+            }
         }
         own
     }
 
     /// Adds tokens whose paths begin with `prefix`.
     fn add_tokens(&mut self, tokens: TokenStream, prefix: &[String]) {
-        let (mut path, mut line, mut colons) = (Vec::new(), 0, 0);
+        let mut path = Vec::new();
+        let mut line = 0;
+        let mut colons = 0;
+
         for token in remove_comments_and_tests(tokens) {
-            let goes_on = std::mem::take(&mut colons);
+            let colons_before = std::mem::take(&mut colons);
             let is_colon = matches!(&token, TokenTree::Punct(it) if it.as_char() == ':');
-            if !is_colon && goes_on != 2 {
+            let continues_path = is_colon || colons_before == "::".len();
+            if !continues_path {
                 self.add_path(line, prefix, std::mem::take(&mut path));
             }
+
             match &token {
                 TokenTree::Group(group) => {
                     self.code.push('(');
@@ -71,10 +86,11 @@ impl SourceFile {
                     path.push(name.to_string());
                 }
                 TokenTree::Literal(text) => self.texts.push((text.span().start().line, text.to_string())),
-                TokenTree::Punct(_) => colons = if is_colon { goes_on + 1 } else { 0 },
+                TokenTree::Punct(_) => colons = if is_colon { colons_before + 1 } else { 0 },
             }
             self.code += &token.to_string();
         }
+
         self.add_path(line, prefix, path);
     }
 
@@ -87,7 +103,9 @@ impl SourceFile {
 
 /// Leaves out doc comments, and each item that has `#[cfg(test)]`. Such an item ends with a semicolon or a block.
 fn remove_comments_and_tests(tokens: TokenStream) -> Vec<TokenTree> {
-    let (mut kept, mut is_test) = (Vec::<TokenTree>::new(), false);
+    let mut kept = Vec::new();
+    let mut is_test = false;
+
     for token in tokens {
         let attribute = match &token {
             TokenTree::Group(group) if group.delimiter() == Delimiter::Bracket => {
@@ -95,6 +113,7 @@ fn remove_comments_and_tests(tokens: TokenStream) -> Vec<TokenTree> {
             }
             _ => String::new(),
         };
+
         if is_test {
             let is_block = matches!(&token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace);
             is_test = !is_block && !matches!(&token, TokenTree::Punct(it) if it.as_char() == ';');
@@ -108,13 +127,19 @@ fn remove_comments_and_tests(tokens: TokenStream) -> Vec<TokenTree> {
 }
 
 /// All files in `src`, except those that have only tests.
-pub(super) fn read_sources() -> Vec<SourceFile> {
+pub(super) fn read_sources() -> &'static [SourceFile] {
+    static SOURCES: LazyLock<Vec<SourceFile>> = LazyLock::new(parse_sources);
+    &SOURCES
+}
+
+fn parse_sources() -> Vec<SourceFile> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut files = Vec::new();
     for path in list_files(&root.join("src")).into_iter().filter(|path| !path.ends_with("tests.rs")) {
         let name = path.strip_prefix(root).unwrap().to_string_lossy();
         files.push(SourceFile::parse(&name, &fs::read_to_string(&path).unwrap()));
     }
+
     assert!(files.len() > 20, "only {} source files found", files.len());
     files
 }
@@ -128,6 +153,7 @@ fn list_files(directory: &Path) -> Vec<PathBuf> {
             files.push(path);
         }
     }
+
     files.sort();
     files
 }

@@ -12,12 +12,14 @@ const ARCHITECTURE: &str = include_str!("../../../docs/development/architecture.
 /// with a lower rank.
 fn read_ranks() -> Vec<(&'static str, u32)> {
     let (_, section) = ARCHITECTURE.split_once("## Subjects\n").unwrap();
+
     let mut ranks = Vec::new();
     for row in section.split("\n## ").next().unwrap().lines() {
-        if let [_, rank, subject, ..] =
-            Vec::from_iter(row.split('|').map(|cell| cell.trim_matches([' ', '`'])))[..]
+        let cells = Vec::from_iter(row.split('|').map(|cell| cell.trim_matches([' ', '`'])));
+        if let [_, rank, subject, ..] = cells[..]
+            && let Ok(rank) = rank.parse()
         {
-            ranks.extend(rank.parse().map(|rank| (subject, rank)));
+            ranks.push((subject, rank));
         }
     }
     ranks
@@ -25,9 +27,6 @@ fn read_ranks() -> Vec<(&'static str, u32)> {
 
 /// The folder of `checks` that asks all subjects.
 const RESULTS: &str = "results";
-
-/// The folder of `checks` that is below all subjects.
-const FRAMEWORK: &str = "framework";
 
 const CHECKS_MODULE: &[&str] = &["diagnosis", "checks"];
 
@@ -37,19 +36,20 @@ fn strip_module<'a>(path: &'a [String], module: &[&str]) -> &'a [String] {
 }
 
 fn find_violations(file: &SourceFile) -> Vec<String> {
+    let [own, ..] = strip_module(&file.module, CHECKS_MODULE) else { return Vec::new() };
+
+    // The folder `framework` is not in the table, and is below all subjects.
     let ranks = read_ranks();
     let find_rank = |name: &str| match ranks.iter().find(|(subject, _)| *subject == name) {
         Some((_, rank)) => *rank,
         None if name == RESULTS => u32::MAX,
         None => 0,
     };
-    let [own, ..] = strip_module(&file.module, CHECKS_MODULE) else { return Vec::new() };
+
     let mut violations = Vec::new();
     for (line, path) in file.list_own_paths() {
-        if let Some(used) = strip_module(&path, CHECKS_MODULE)
-            .first()
-            .filter(|used| *used != own && find_rank(used) >= find_rank(own).max(1))
-        {
+        let [used, ..] = strip_module(&path, CHECKS_MODULE) else { continue };
+        if used != own && find_rank(used) >= find_rank(own).max(1) {
             violations.push(format!("{}:{line}: {own} uses {used}, whose rank is not lower", file.name));
         }
     }
@@ -60,28 +60,19 @@ fn find_violations(file: &SourceFile) -> Vec<String> {
 fn subjects_of_checks_use_only_those_of_a_lower_rank() {
     let violations = Vec::from_iter(read_sources().iter().flat_map(find_violations));
     assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+
     let count = |name, source| find_violations(&SourceFile::parse(name, source)).len();
-    assert_eq!(
-        count(
-            "src/diagnosis/checks/load/a.rs",
-            "use crate::checks::{failover::b, prelude::*};\nuse super::c;"
-        ),
-        0
-    );
-    assert_eq!(
-        count(
-            "src/diagnosis/checks/failover/a.rs",
-            "use crate::checks::load::b;\nuse super::super::migrations::c;"
-        ),
-        2
-    );
+    let allowed = "use crate::checks::{failover::b, prelude::*};\nuse super::c;";
+    let forbidden = "use crate::checks::load::b;\nuse super::super::migrations::c;";
+    assert_eq!(count("src/diagnosis/checks/load/a.rs", allowed), 0);
+    assert_eq!(count("src/diagnosis/checks/failover/a.rs", forbidden), 2);
     assert_eq!(count("src/diagnosis/checks/framework/context.rs", "use crate::checks::impact::a;"), 1);
 }
 
-/// The files whose names begin like this, and that match.
+/// The names of the matching files whose path starts with `beginning`.
 fn list_files(beginning: &str, matches: impl Fn(&SourceFile) -> bool) -> Vec<String> {
-    let files = read_sources().into_iter().filter(|file| file.name.starts_with(beginning) && matches(file));
-    files.map(|file| file.name).collect()
+    let files = read_sources().iter().filter(|file| file.name.starts_with(beginning) && matches(file));
+    files.map(|file| file.name.clone()).collect()
 }
 
 #[test]
@@ -90,6 +81,7 @@ fn helpers_of_subjects_are_no_methods_of_the_context() {
     let files = list_files("src/", |file| {
         file.code.contains("implContext<") || file.code.contains("impl<'a>Context<")
     });
+
     assert_eq!(
         files,
         ["src/diagnosis/checks/framework/context.rs", "src/diagnosis/checks/results/cluster_impact.rs"]
@@ -133,11 +125,12 @@ const RUN_ID_READERS: &[&str] = &[
 #[test]
 fn only_the_documented_files_read_run_ids() {
     let reads = |file: &SourceFile| {
-        // In trackers, that text is a key of the state file.
+        // In trackers, the text `run_id` is a key of the state file.
         let names_field = !file.name.starts_with("src/trackers/")
             && file.texts.iter().any(|(_, text)| text == "\"run_id\"");
         names_field || file.code.contains(".run_id()") || file.code.contains(".shared_run_id()")
     };
+
     let documented = RUN_ID_READERS.iter().copied().map(str::to_owned);
     assert_eq!(BTreeSet::from_iter(list_files("src/", reads)), documented.collect());
 }
@@ -150,11 +143,10 @@ fn only_checks_quote_the_codes_of_checks() {
         // The reasons of `ok-to-stop` have codes of their own.
         let has_reasons = file.name.starts_with("src/analysis/maintenance/ok_to_stop");
         let links_to_runbooks = file.name.starts_with("src/output/generators/dashboards/");
-        !is_in_subject
-            && !has_reasons
-            && !links_to_runbooks
-            && file.texts.iter().any(|(_, text)| is_code(text))
+        let quotes_code = file.texts.iter().any(|(_, text)| is_code(text));
+        quotes_code && !is_in_subject && !has_reasons && !links_to_runbooks
     });
+
     // A metric and two kinds of events, which are logged, have the same names as checks.
     assert_eq!(
         files,
@@ -222,16 +214,19 @@ const DIRECT_FIELDS: &[&str] = &[
 
 #[test]
 fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
-    let mut read = BTreeSet::new();
-    for file in read_sources().iter().filter(|file| {
+    let is_check = |file: &&SourceFile| {
         file.name.starts_with("src/diagnosis/checks")
             && file.name != "src/diagnosis/checks/framework/remembered.rs"
-    }) {
+    };
+
+    let mut read = BTreeSet::new();
+    for file in read_sources().iter().filter(is_check) {
         for ((_, path), (_, field)) in file.paths.iter().zip(&file.paths[1..]) {
             if *path == ["history"] && file.code.contains(&format!(".history.{}", field[0])) {
                 read.insert(field[0].clone());
             }
         }
     }
+
     assert_eq!(read, DIRECT_FIELDS.iter().map(|field| (*field).to_owned()).collect());
 }
